@@ -31,8 +31,8 @@ fn served(store: &str) -> String {
 
 /// The first result of a command with this exit code.
 fn result(folder: &Path, line: &str, code: i32) -> Json {
-    let said = run_line(folder, &format!("{line} --format json")).expect(code, &[]);
-    serde_json::from_str::<Json>(&said.stdout).unwrap()["stores"][0].take()
+    let output = run_line(folder, &format!("{line} --format json")).expect(code, &[]);
+    serde_json::from_str::<Json>(&output.stdout).unwrap()["stores"][0].take()
 }
 
 /// The state of each row.
@@ -177,7 +177,7 @@ fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
             &format!("check {node} --seed 1 --runs 2 --ops 30 {flags}"),
         )
     };
-    let said = check("--verbose").expect(
+    let output = check("--verbose").expect(
         3,
         &[
             "No recovery",
@@ -186,7 +186,7 @@ fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
             "not promised recovery",
         ],
     );
-    let replay = said
+    let replay = output
         .stdout
         .lines()
         .find_map(|line| line.strip_prefix("  replay      sibcheck "))
@@ -304,8 +304,8 @@ fn the_printed_replay_of_a_library_fails_although_a_new_process_passes_at_first(
     if have("python3") {
         let folder = empty_folder("covers-library");
         fs::write(folder.join("flaky.py"), FLAKY).unwrap();
-        let said = run_line(&folder, "check --library flaky.py --seed 1 --jobs 1").expect(1, &[]);
-        let replay = said
+        let output = run_line(&folder, "check --library flaky.py --seed 1 --jobs 1").expect(1, &[]);
+        let replay = output
             .stdout
             .lines()
             .find_map(|line| line.strip_prefix("  replay      sibcheck "));

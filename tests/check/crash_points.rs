@@ -5,7 +5,9 @@
 
 use std::{fs, path::PathBuf};
 
-use crate::support::{Said, TEST_NODES, empty_folder, have, namespaces, run_script, search};
+use crate::support::{
+    CommandOutput, TEST_NODES, empty_folder, have, namespaces, run_script, search,
+};
 
 const CHECK: &str =
     "sibcheck check --dialect g-set --seed 4 --runs 1 --all-faults-at-once --shrink-for 0s";
@@ -23,7 +25,7 @@ impl Folder {
         Some(Self(folder))
     }
 
-    fn run(&self, script: &str) -> Said {
+    fn run(&self, script: &str) -> CommandOutput {
         run_script(&self.0, script)
     }
 }
@@ -92,9 +94,9 @@ fn a_short_search_hits_every_file_operation_in_each_dialect() {
     };
     let profile = "version = 1\ncommand = 'python3 -S crashes.py journal'\ndialects = ['g-set', 'broadcast']\n";
     fs::write(folder.0.join("sibcheck.toml"), profile).unwrap();
-    let said = folder
+    let output = folder
         .run("sibcheck fuzz --seed 4 --runs 4 --nodes 1 --ops 100 --faults crash --format json");
-    let report: serde_json::Value = serde_json::from_str(&said.expect(0, &[]).stdout).unwrap();
+    let report: serde_json::Value = serde_json::from_str(&output.expect(0, &[]).stdout).unwrap();
     let has_hit_all = [0, 1].map(|dialect| {
         let count = |field| {
             report["stores"][dialect]["program"][field]

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, Outcome, ProblemKind};
 
 use crate::support::{
-    ROOT, Said, TEST_NODES, empty_folder, has_virtual_time, have, of_each, run_line,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, has_virtual_time, have, of_each, run_line,
 };
 
 const OWNS: &str = r"--log-agree 'owns (?<key>\S+)'";
@@ -19,7 +19,7 @@ fn bin(class: &str) -> String {
     format!("--bin 'python3 -SB {TEST_NODES}/loggers.py {class}'")
 }
 
-fn check_logger(folder: &Path, class: &str, flags: &str) -> Said {
+fn check_logger(folder: &Path, class: &str, flags: &str) -> CommandOutput {
     let usual = "--dialect echo --seed 1 --ops 20";
     let faults = if flags.contains("--faults") {
         ""
@@ -37,8 +37,8 @@ fn check_logger(folder: &Path, class: &str, flags: &str) -> Said {
     )
 }
 
-fn report(said: &Said) -> Json {
-    serde_json::from_str::<Json>(&said.stdout).unwrap()["stores"][0].take()
+fn report(output: &CommandOutput) -> Json {
+    serde_json::from_str::<Json>(&output.stdout).unwrap()["stores"][0].take()
 }
 
 #[test]
@@ -111,15 +111,19 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
             && !read("report.html").contains("\\x07<b>")
     );
     let replay = |class, path: &str| run_line(&folder, &format!("replay {} {path}", bin(class)));
-    let said = replay("SharedLock", &format!("{saved}/plan.json"))
+    let output = replay("SharedLock", &format!("{saved}/plan.json"))
         .expect(1, &["conflicting log lines", "owns shared-lock"]);
-    assert!(!said.stdout.contains(['\x1b', '\x07']));
-    let said = replay(
+    assert!(!output.stdout.contains(['\x1b', '\x07']));
+    let output = replay(
         "Owners",
         &format!("{saved}/plan.json --log-agree 'absent (?<key>.)'"),
     )
     .expect(0, &["absent", "was not tested: no line of stderr matched"]);
-    assert_eq!(said.stderr.matches("was not tested").count(), 1, "{said:?}");
+    assert_eq!(
+        output.stderr.matches("was not tested").count(),
+        1,
+        "{output:?}"
+    );
 
     run_line(&folder, &format!("keep {} {saved}", bin("SharedLock")))
         .expect(0, &["conflicting-log-lines-", "3 of 3"]);
@@ -199,9 +203,9 @@ fn the_matches_of_shards_add_up() {
             .unwrap()
     };
     for shard in 1..=2 {
-        let said =
+        let output =
             check_logger(&folder, "Owners", &format!("{flags} --shard {shard}/2")).expect(0, &[]);
-        fs::write(folder.join(format!("{shard}.json")), said.stdout).unwrap();
+        fs::write(folder.join(format!("{shard}.json")), output.stdout).unwrap();
     }
     let merged = run_line(&folder, "merge 1.json 2.json").expect(0, &[]);
     assert_eq!(

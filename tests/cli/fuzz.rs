@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, fs, path::Path, process::Stdio, thread, time::D
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, run_words, search, sibcheck};
+use crate::support::{CommandOutput, empty_folder, run_words, search, sibcheck};
 
 /// The plans of a corpus, as paths within it.
 fn plans(corpus: &Path) -> BTreeSet<String> {
@@ -29,13 +29,13 @@ fn plans(corpus: &Path) -> BTreeSet<String> {
 #[test]
 fn findings_are_grouped_shrunk_and_saved_for_replay() {
     let folder = empty_folder("fuzz-findings");
-    let said = run_words(
+    let output = run_words(
         &folder,
         "fuzz --store faulty:duplicate-sibling --seed 1 --runs 100 --format json",
     );
-    let report: Json = serde_json::from_str(&said.stdout).unwrap();
-    assert_eq!(report["stores"].as_array().unwrap().len(), 1, "{said:?}");
-    said.expect(1, &["runs 100 ", "findings 1", "runs showed this anomaly"]);
+    let report: Json = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(report["stores"].as_array().unwrap().len(), 1, "{output:?}");
+    output.expect(1, &["runs 100 ", "findings 1", "runs showed this anomaly"]);
     let replay = "replay sibcheck-results/faulty-duplicate-sibling-seed-1/plan.json";
     run_words(&folder, replay).expect(1, &["no duplicate sibling"]);
 }
@@ -58,8 +58,9 @@ fn paths_need_not_be_unicode() {
     use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
 
     let folder = empty_folder("fuzz-not-unicode");
-    let with_path =
-        |words: &[&str]| Said::by(sibcheck(&folder, words).arg(OsStr::from_bytes(b"caf\xe9")));
+    let with_path = |words: &[&str]| {
+        CommandOutput::capture(sibcheck(&folder, words).arg(OsStr::from_bytes(b"caf\xe9")))
+    };
     with_path(&["conform", "--bin", "cat"]).expect(2, &["failed to read caf"]);
     with_path(&[
         "fuzz",
@@ -118,9 +119,9 @@ fn a_corpus_survives_a_kill_and_a_damaged_plan() {
     search.wait().unwrap();
     let saved = plans(&corpus);
     let resumed = format!("resuming with {} plans", saved.len());
-    let said = run_words(&folder, "fuzz --store dotted --seed 2 --runs 300");
-    assert!(!said.stderr.contains("skipping"), "{said:?}");
-    said.expect(0, &[&resumed]);
+    let output = run_words(&folder, "fuzz --store dotted --seed 2 --runs 300");
+    assert!(!output.stderr.contains("skipping"), "{output:?}");
+    output.expect(0, &[&resumed]);
     assert!(plans(&corpus).is_superset(&saved));
 
     fs::write(corpus.join(saved.first().unwrap()), "{").unwrap();
@@ -159,12 +160,12 @@ fn kept_plans_are_mutated_only_on_request() {
     let runs = search::quick_or_full(300, 600);
     let operations = |option: &str| {
         let line = format!("fuzz --store dotted --seed 1 --runs {runs} --format json {option}");
-        let said = run_words(
+        let output = run_words(
             &empty_folder(&format!("fuzz-mutation{option}")),
             line.trim(),
         )
         .expect(0, &[]);
-        let report: Json = serde_json::from_str(&said.stdout).unwrap();
+        let report: Json = serde_json::from_str(&output.stdout).unwrap();
         let has_mutations = report["work"].to_string().contains("mutations");
         (
             report["stores"][0]["operations"].as_u64().unwrap(),
@@ -185,9 +186,9 @@ fn a_full_disk_neither_hides_a_violation_nor_accuses_a_node() {
         let line = format!("mkdir -p small && mount -t tmpfs -o size=200k none small && {line}");
         let mut shell = std::process::Command::new("unshare");
         shell.args(["-rm", "sh", "-c", &line, env!("CARGO_BIN_EXE_sibcheck")]);
-        shell.current_dir(&folder).output().map(Said::of)
+        shell.current_dir(&folder).output().map(CommandOutput::new)
     };
-    if !on_small_disk("true").is_ok_and(|said| said.code == Some(0)) {
+    if !on_small_disk("true").is_ok_and(|output| output.code == Some(0)) {
         return crate::support::skip("user namespaces");
     }
     let runs = search::quick_or_full(40, 200);

@@ -5,7 +5,7 @@
 
 use std::{fs, process::Command};
 
-use crate::support::{Said, empty_folder, run_line};
+use crate::support::{CommandOutput, empty_folder, run_line};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_sibcheck");
 const FAILING: &str = "check --store faulty:last-writer-wins --seed 1";
@@ -13,11 +13,13 @@ const FAILING: &str = "check --store faulty:last-writer-wins --seed 1";
 #[test]
 fn a_printed_command_works_as_printed_and_leaves_git_alone() {
     let folder = empty_folder("newcomers-printed");
-    let shell = |line: &str| Said::by(Command::new("sh").args(["-c", line]).current_dir(&folder));
+    let shell = |line: &str| {
+        CommandOutput::capture(Command::new("sh").args(["-c", line]).current_dir(&folder))
+    };
     fs::create_dir(folder.join("node_modules")).unwrap();
     fs::hard_link(PROGRAM, folder.join("node_modules/my tool")).unwrap();
-    let said = shell(&format!("'node_modules/my tool' {FAILING}")).expect(1, &[]);
-    let replay = said
+    let output = shell(&format!("'node_modules/my tool' {FAILING}")).expect(1, &[]);
+    let replay = output
         .stdout
         .lines()
         .find_map(|line| line.strip_prefix("  replay "));
@@ -40,9 +42,9 @@ fn a_printed_command_works_as_printed_and_leaves_git_alone() {
 fn a_conflict_names_only_the_flags_that_were_given() {
     let folder = empty_folder("newcomers-conflict");
     for command in ["check", "fuzz"] {
-        let said = run_line(&folder, &format!("{command} --store dotted --time real"));
-        let said = said.expect(2, &["--store", "--time"]);
-        assert!(!said.stderr.contains("--dialect"), "{said:?}");
+        let output = run_line(&folder, &format!("{command} --store dotted --time real"));
+        let output = output.expect(2, &["--store", "--time"]);
+        assert!(!output.stderr.contains("--dialect"), "{output:?}");
     }
 }
 
@@ -64,13 +66,13 @@ fn the_short_help_of_every_command_fits_one_screen() {
             .unwrap()
             .splitn(3, '-')
             .skip(1);
-        let said = Said::by(
+        let output = CommandOutput::capture(
             crate::support::installed()
                 .args(words)
                 .arg("-h")
                 .env("COLUMNS", "80"),
         );
-        let help = said.expect(0, &["Usage: sibcheck"]).stdout;
+        let help = output.expect(0, &["Usage: sibcheck"]).stdout;
         assert!(
             help.lines().count() <= 24 && help.lines().all(|line| line.chars().count() <= 80),
             "{help}"

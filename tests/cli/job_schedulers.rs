@@ -15,7 +15,7 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
-use crate::support::{Said, empty_folder, have, root, run_line, run_script, shell};
+use crate::support::{CommandOutput, empty_folder, have, root, run_line, run_script, shell};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples");
 
@@ -34,7 +34,7 @@ fn slurm(id: u32, [min, max, step, count]: [u32; 4]) -> String {
     .concat()
 }
 
-fn with_variables(folder: &Path, variables: &str, script: &str) -> Said {
+fn with_variables(folder: &Path, variables: &str, script: &str) -> CommandOutput {
     run_script(folder, &format!("{UNSET}; export {variables}\n{script}"))
 }
 
@@ -53,11 +53,11 @@ fn the_shard_comes_from_the_scheduler() {
     ] {
         for command in ["check --store dotted --seed 1 --runs 20", "replay cases"] {
             let script = format!("sibcheck {command} --format json --shard {value}");
-            let said = with_variables(&folder, variables, &script);
-            let report: Json = serde_json::from_str(&said.stdout).unwrap();
-            assert_eq!(report["part"]["shard"], shard, "{variables}: {said:?}");
+            let output = with_variables(&folder, variables, &script);
+            let report: Json = serde_json::from_str(&output.stdout).unwrap();
+            assert_eq!(report["part"]["shard"], shard, "{variables}: {output:?}");
             // A printed command must work outside the scheduler.
-            assert!(!said.stdout.contains("--shard auto"));
+            assert!(!output.stdout.contains("--shard auto"));
         }
     }
 }
@@ -134,7 +134,7 @@ fn the_recipes_write_reports_that_merge_even_after_an_eviction() {
     );
     let mut pod = pod.stderr(Stdio::piped()).spawn().unwrap();
     terminate_after(&mut pod, "VIOLATED");
-    Said::of(pod.wait_with_output().unwrap()).expect(1, &["report written"]);
+    CommandOutput::new(pod.wait_with_output().unwrap()).expect(1, &["report written"]);
 
     let [merge, _] = crate::manual::ci_recipes::recipes();
     run_script(&folder, &merge.replace("/shards", "shards")).expect(
@@ -162,7 +162,7 @@ fn a_duplicate_of_sigterm_loses_no_report() {
     terminate_after(&mut child, "VIOLATED");
     terminate_after(&mut child, "stopping");
     thread::sleep(Duration::from_millis(200));
-    Said::of(child.wait_with_output().unwrap()).expect(1, &["interrupted by SIGTERM"]);
+    CommandOutput::new(child.wait_with_output().unwrap()).expect(1, &["interrupted by SIGTERM"]);
 }
 
 /// Slurm signals every process of a job, so a node can die before sibcheck has its own signal.

@@ -7,7 +7,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, Said, empty_folder, have, read_json, root, run_args, search};
+use crate::support::{self, CommandOutput, empty_folder, have, read_json, root, run_args, search};
 
 const PAGE: &str = include_str!("../../docs/guide/ci.md");
 
@@ -22,14 +22,14 @@ pub(crate) fn recipes() -> [&'static str; 2] {
 }
 
 /// Runs steps of the page, with smaller budgets.
-fn shell(folder: &Path, steps: &str) -> Said {
+fn shell(folder: &Path, steps: &str) -> CommandOutput {
     let steps = steps
         .replace("--nodes 3", search::quick_or_full("--nodes 1", "--nodes 3"))
         .replace("--runs 20", "--runs 2")
         .replace("--for 1m", "--runs 2")
         .replace("--for 30m", "--runs 4 --seed 1 --shrink-for 0s")
         .replace("/shards", "shards");
-    Said::by(support::shell(folder, &steps).env("GITHUB_STEP_SUMMARY", "summary.md"))
+    CommandOutput::capture(support::shell(folder, &steps).env("GITHUB_STEP_SUMMARY", "summary.md"))
 }
 
 #[test]
@@ -200,9 +200,9 @@ fn a_violation_is_an_annotation_and_a_row_with_its_proof() {
 fn shells_and_man_get_what_they_need() {
     let folder = empty_folder("ci-installed");
     for shell in ["bash", "zsh", "fish"] {
-        let said = run_args(&folder, &["completions", shell]);
+        let output = run_args(&folder, &["completions", shell]);
         assert!(
-            said.expect(0, &[]).stdout.contains("replica-monotonic"),
+            output.expect(0, &[]).stdout.contains("replica-monotonic"),
             "{shell}"
         );
     }

@@ -136,7 +136,7 @@ fn the_examples_of_histories_are_shown_whole_and_get_their_verdicts() {
             assert!(text.contains(&content), "{file}");
         }
         if !command.contains(".py") || crate::support::have("python3") {
-            crate::support::Said::of(output_of(root(), &words[1..])).expect(code, &[]);
+            crate::support::CommandOutput::new(output_of(root(), &words[1..])).expect(code, &[]);
         }
     }
 }

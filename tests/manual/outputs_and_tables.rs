@@ -12,7 +12,7 @@ use sibcheck::{fuzzing::TARGETS, workloads::glossary};
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
 use sibcheck_stores::Store;
 
-use crate::support::{self, Said, blocks::compare, have, of_each, root, search, sibcheck};
+use crate::support::{self, CommandOutput, blocks::compare, have, of_each, root, search, sibcheck};
 
 /// A folder with the files that the commands name.
 fn folder_with_examples(number: usize) -> PathBuf {
@@ -50,8 +50,12 @@ fn printed(mark: &str, number: usize) -> Option<String> {
         words.push("--shrink-for=10m".to_owned());
     }
     let mut command = sibcheck(&folder_with_examples(number), &[]);
-    let said = Said::by(command.args(words).env("LC_ALL", "C.UTF-8"));
-    Some(if to_stderr { said.stderr } else { said.stdout })
+    let output = CommandOutput::capture(command.args(words).env("LC_ALL", "C.UTF-8"));
+    Some(if to_stderr {
+        output.stderr
+    } else {
+        output.stdout
+    })
 }
 
 #[test]

@@ -14,7 +14,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::support::{Said, empty_folder, have, namespaces, root, run_script};
+use crate::support::{CommandOutput, empty_folder, have, namespaces, root, run_script};
 
 /// Follows a page that has this many commands, and returns the folder.
 fn follow(page: &str, commands: usize) -> PathBuf {
@@ -51,7 +51,7 @@ fn follow(page: &str, commands: usize) -> PathBuf {
     folder
 }
 
-fn run_step(folder: &Path, command: &str) -> Said {
+fn run_step(folder: &Path, command: &str) -> CommandOutput {
     let mut command = command.trim().replace("--for 1m", "--for 2s");
     // Otherwise a busy machine shrinks less, and prints other steps.
     if command.contains("--seed") && !command.contains("--shrink-for") {

@@ -10,7 +10,7 @@ use std::{
 
 use crate::{
     reports::html::{console, with_script},
-    support::{Said, have, namespaces, run_script, storage_project},
+    support::{CommandOutput, have, namespaces, run_script, storage_project},
 };
 
 const FINDING: &str = "out/program-seed-1";
@@ -26,7 +26,7 @@ fn timeline_project(name: &str) -> Option<PathBuf> {
     Some(folder)
 }
 
-fn check_once(folder: &Path, node: &str, options: &str) -> Said {
+fn check_once(folder: &Path, node: &str, options: &str) -> CommandOutput {
     let fixed = "--dialect lin-kv --leave-out all,cas --seed 1 --runs 1 --ops 30 --keys 1 --all-faults-at-once --shrink-for 0s";
     run_script(
         folder,
@@ -36,7 +36,7 @@ fn check_once(folder: &Path, node: &str, options: &str) -> Said {
     )
 }
 
-fn replay(folder: &Path, node: &str, arguments: &str) -> Said {
+fn replay(folder: &Path, node: &str, arguments: &str) -> CommandOutput {
     run_script(
         folder,
         &format!(
@@ -127,12 +127,12 @@ fn a_power_loss_names_its_files_and_no_cause_needs_a_second_node() {
     let Some(folder) = timeline_project("power") else {
         return;
     };
-    let said = check_once(
+    let output = check_once(
         &folder,
         "Unsynced",
         "--nodes 1 --faults power-loss --time virtual --verbose",
     );
-    let report = said
+    let report = output
         .expect(1, &["n1 lost power: data vanished with", "Usual cause"])
         .stdout;
     let report = report.replace("not requested replication", "");

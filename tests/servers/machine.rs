@@ -90,9 +90,13 @@ fn small_programs_agree_natively_as_nodes_and_as_servers() {
             let check = format!(
                 "{CHECK} {role} --dialect echo --nodes 1 --faults none --ops 2 --runs 3 --bin './node {name}' --verbose"
             );
-            let said = run_script(&folder, &format!("SIBCHECK_TRACER_ORACLE=1 {check}"))
+            let output = run_script(&folder, &format!("SIBCHECK_TRACER_ORACLE=1 {check}"))
                 .expect(0, &["VALID", "--time virtual"]);
-            assert!(!said.stdout.contains("not virtualized"), "{}", said.stdout);
+            assert!(
+                !output.stdout.contains("not virtualized"),
+                "{}",
+                output.stdout
+            );
         }
     }
 }
@@ -363,9 +367,9 @@ fn a_death_at_a_restart_is_not_blamed_on_the_date() {
     };
     let node = bin("Command mkdir once");
     let check = "sibcheck check --seed 1 --dialect echo --nodes 1 --faults crash --ops 20";
-    let said = run_script(&folder, &format!("{check} {node}"))
+    let output = run_script(&folder, &format!("{check} {node}"))
         .expect(4, &["before the first operation", "restart"]);
-    assert!(!said.stdout.contains("--date"), "{}", said.stdout);
+    assert!(!output.stdout.contains("--date"), "{}", output.stdout);
 }
 
 #[test]
@@ -382,8 +386,8 @@ fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     for (role, code) in [(NODE, 4), (SERVER, 5)] {
         let check = format!("rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
         run_script(&folder, &check).expect(code, &["2023-11-14", "--date"]);
-        let said = run_script(&folder, &format!("{check} --date now")).expect(0, &["--date 2"]);
-        assert!(!said.stdout.contains("--date now"));
+        let output = run_script(&folder, &format!("{check} --date now")).expect(0, &["--date 2"]);
+        assert!(!output.stdout.contains("--date now"));
         run_script(&folder, &format!("{check} --date 2031-02-03"))
             .expect(0, &["--date 2031-02-03T00:00:00Z"]);
         assert!(saved(&folder, "out", "trace.jsonl").contains("2031-02-03"));
@@ -420,9 +424,9 @@ fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
         let check =
             format!("{outer}; rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
         run_script(&folder, &check).expect(4, &[]);
-        let said = run_script(&folder, &format!("{check} --env 'TOKEN,MODE=a b'"))
+        let output = run_script(&folder, &format!("{check} --env 'TOKEN,MODE=a b'"))
             .expect(0, &["--env 'MODE=a b,TOKEN'"]);
-        assert!(!(said.stdout + &saved(&folder, "out", "*")).contains("hunter2"));
+        assert!(!(output.stdout + &saved(&folder, "out", "*")).contains("hunter2"));
         run_script(
             &folder,
             &format!("{outer}; sibcheck replay {node} out/*/plan.json"),

@@ -10,7 +10,9 @@ use std::{
 
 use sibcheck_simulator::plans::{Plan, Time};
 
-use crate::support::{ROOT, Said, TEST_NODES, empty_folder, have, namespaces, run_line, search};
+use crate::support::{
+    CommandOutput, ROOT, TEST_NODES, empty_folder, have, namespaces, run_line, search,
+};
 
 const VIRTUAL: &str = "check --network namespaces --time virtual --all-faults-at-once";
 
@@ -27,7 +29,7 @@ fn bin(file: &str, arguments: &str) -> String {
     format!("--bin {}", shell_words::quote(&command))
 }
 
-fn case(folder: &Path, name: &str, options: &str) -> Said {
+fn case(folder: &Path, name: &str, options: &str) -> CommandOutput {
     let node = bin("tests/fixtures/nodes/socket_cases.py", name);
     run_line(
         folder,
@@ -83,13 +85,13 @@ fn a_server_reaches_its_peers_while_it_shuts_down() {
     let Some(folder) = server_folder("farewell") else {
         return;
     };
-    let said = case(
+    let output = case(
         &folder,
         "farewell",
         "--time virtual --faults stop --all-faults-at-once --ops 30 --save-first",
     )
     .expect(0, &[]);
-    assert!(!said.stdout.contains("tolerated"), "{}", said.stdout);
+    assert!(!output.stdout.contains("tolerated"), "{}", output.stdout);
     let trace =
         fs::read_to_string(folder.join("sibcheck-results/program-seed-1/trace.jsonl")).unwrap();
     assert!(
@@ -189,8 +191,11 @@ fn the_shim_of_init_passes_clocks() {
         )
     };
     // Beside opaque contexts, of which all are null.
-    let said = check("--stuck").expect(1, &["VIOLATED (clock"]);
-    assert!(!said.unwrapped().contains("null for an empty"), "{said:?}");
+    let output = check("--stuck").expect(1, &["VIOLATED (clock"]);
+    assert!(
+        !output.unwrapped().contains("null for an empty"),
+        "{output:?}"
+    );
     let mut dialect = fs::read_to_string(folder.join("store.toml")).unwrap();
     for part in [
         "clocks = \"opaque\"",
@@ -200,8 +205,11 @@ fn the_shim_of_init_passes_clocks() {
         dialect = dialect.replace(part, "");
     }
     fs::write(folder.join("store.toml"), dialect).unwrap();
-    let said = check("").expect(0, &["VALID"]);
-    assert!(!said.unwrapped().contains("null for an empty"), "{said:?}");
+    let output = check("").expect(0, &["VALID"]);
+    assert!(
+        !output.unwrapped().contains("null for an empty"),
+        "{output:?}"
+    );
     check("--stuck").expect(1, &["VIOLATED (clock"]);
 }
 

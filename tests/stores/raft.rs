@@ -102,8 +102,8 @@ fn claims_about_siblings_are_refused() {
     let folder = support::empty_folder("raft-claims");
     for flags in [&["--claim", "causal"][..], &["--replica-monotonic"]] {
         let check = [&["check", "--store", "raft"], flags].concat();
-        let said = run_args(&folder, &check);
-        said.expect(2, &["supports only linearizable, quorum"]);
+        let output = run_args(&folder, &check);
+        output.expect(2, &["supports only linearizable, quorum"]);
     }
 }
 
@@ -128,8 +128,8 @@ fn conversation(requests: &[Json]) -> Vec<Json> {
         .unwrap();
     }
     drop(input);
-    let said = String::from_utf8(node.wait_with_output().unwrap().stdout).unwrap();
-    let lines = said.lines().skip(1);
+    let output = String::from_utf8(node.wait_with_output().unwrap().stdout).unwrap();
+    let lines = output.lines().skip(1);
     lines
         .map(|line| {
             let line: Json = serde_json::from_str(line).unwrap();

@@ -18,8 +18,8 @@ fn planted_bugs_are_found_shrunk_and_replayed() {
         let name = store.to_string();
         let folder = empty_folder(&name.replace(':', "-"));
         let check = format!("check --store {store} --seed 1 --runs 50 --verbose");
-        let said = run_line(&folder, &check).expect(4, &["No recovery", "shrunk from"]);
-        let replay = said
+        let output = run_line(&folder, &check).expect(4, &["No recovery", "shrunk from"]);
+        let replay = output
             .stdout
             .lines()
             .find_map(|line| line.strip_prefix("  replay      sibcheck "))

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_node::Server;
 use sibcheck_stores::Store;
 
-use crate::support::{Said, empty_folder, run_words, search, sibcheck};
+use crate::support::{CommandOutput, empty_folder, run_words, search, sibcheck};
 
 const STORES: [&str; 6] = [
     "raft:occ",
@@ -42,12 +42,15 @@ fn correct_stores_keep_their_levels_and_use_every_mechanism() {
         } else {
             search::quick_or_full(8, 60)
         };
-        let said = run_words(
+        let output = run_words(
             &folder,
             &format!("check --store {store} --seed 1 --runs {runs} --nodes {nodes} --faults {faults} --verbose"),
         )
         .expect(0, &[&format!("{runs} valid")]);
-        assert!(!uses_all || !said.stdout.contains("warning"), "{said:?}");
+        assert!(
+            !uses_all || !output.stdout.contains("warning"),
+            "{output:?}"
+        );
     }
     run_words(
         &folder,
@@ -96,8 +99,8 @@ fn long_planted_bugs_are_caught_within_twenty_runs() {
             )
         };
         let runs = search::seeds(0..50).map(|seed| {
-            let said = check(seed, "").expect(1, &[]);
-            let (_, row) = said.stdout.split_once("\n  runs ").unwrap();
+            let output = check(seed, "").expect(1, &[]);
+            let (_, row) = output.stdout.split_once("\n  runs ").unwrap();
             let runs = row.split_whitespace().next().unwrap();
             runs.replace(',', "").parse::<u32>().unwrap()
         });
@@ -409,7 +412,7 @@ fn each_scene_shows_what_it_tells() {
     .unwrap();
     let mut demo = sibcheck(&folder, &["demo", "--store", "raft", "--interactive"]);
     demo.stdin(fs::File::open(folder.join("typed")).unwrap());
-    Said::by(&mut demo).expect(
+    CommandOutput::capture(&mut demo).expect(
         2,
         &[
             "a committed",

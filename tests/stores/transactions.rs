@@ -23,12 +23,12 @@ fn controls_hold_exactly_their_levels(seed: u64, runs: u64) {
         ),
         ("serializable", json!(["strict-serializable"]), json!([])),
     ] {
-        let said = run_words(
+        let output = run_words(
             &folder,
             &format!("check --store txn:{store} --seed {seed} --runs {runs} --format json"),
         )
         .expect(0, &[]);
-        let report: Json = serde_json::from_str(&said.stdout).unwrap();
+        let report: Json = serde_json::from_str(&output.stdout).unwrap();
         assert_eq!(
             report["stores"][0]["isolation"],
             json!({"holds": holds, "fails": fails, "undecided": []})
@@ -302,14 +302,14 @@ fn plain_registers_are_checked_for_sessions_and_causality() {
             "{junit:?}"
         );
         for (claim, code) in claims.into_iter().zip(codes) {
-            let said = run_words(
+            let output = run_words(
                 &folder,
                 &format!("verify h.jsonl --claim {claim} --verbose"),
             )
             .expect(code, &[claim]);
             assert!(
-                claim != "session" || said.stdout.contains(anomaly),
-                "{said:?}"
+                claim != "session" || output.stdout.contains(anomaly),
+                "{output:?}"
             );
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::{Said, empty_folder, run_line};
+use super::{CommandOutput, empty_folder, run_line};
 
 /// EDN of operations in a row, each `PROCESS FUNCTION REQUEST > TYPE RESPONSE`.
 pub(crate) fn edn(operations: &str) -> String {
@@ -15,7 +15,7 @@ pub(crate) fn edn(operations: &str) -> String {
 }
 
 /// Runs `verify` on a file with this text.
-pub(crate) fn verify(name: &str, text: &str, flags: &str) -> Said {
+pub(crate) fn verify(name: &str, text: &str, flags: &str) -> CommandOutput {
     // Tests run in parallel, and may use the same name.
     #[expect(clippy::disallowed_methods, reason = "it only names a folder")]
     let owner = std::thread::current()
@@ -28,11 +28,15 @@ pub(crate) fn verify(name: &str, text: &str, flags: &str) -> Said {
 }
 
 /// The same, and again with the options by which the report asks to confirm unused fields.
-pub(crate) fn verify_confirmed(name: &str, text: &str, flags: &str) -> Said {
-    let said = verify(name, text, flags);
-    let words = said.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+pub(crate) fn verify_confirmed(name: &str, text: &str, flags: &str) -> CommandOutput {
+    let output = verify(name, text, flags);
+    let words = output
+        .stdout
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     let Some((_, rest)) = words.split_once("confirm the others with ") else {
-        return said;
+        return output;
     };
     let (ignored, _) = rest.split_once(" read as ").unwrap();
     verify(name, text, &format!("{flags} {ignored}"))

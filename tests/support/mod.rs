@@ -172,19 +172,19 @@ pub(crate) fn path() -> OsString {
 /// start scripts of version managers.
 #[cfg(unix)]
 fn interpreters() -> Option<PathBuf> {
-    let said = |python: &Path, program: &str| {
+    let stdout_of = |python: &Path, program: &str| {
         let mut command = Command::new(python);
         let output = command.args(["-c", program]).output().ok()?;
-        let said = String::from_utf8(output.stdout).ok()?;
-        output.status.success().then(|| said.trim().to_owned())
+        let text = String::from_utf8(output.stdout).ok()?;
+        output.status.success().then(|| text.trim().to_owned())
     };
     let real = "import os, sys; print(os.path.realpath(sys.executable))";
     // Distributions optimise their Python by profiles, and version managers do not.
-    let python = said(
+    let python = stdout_of(
         "/usr/bin/python3".as_ref(),
         &format!("{real}; assert sys.version_info >= (3, 11)"),
     );
-    let python = PathBuf::from(python.or_else(|| said("python3".as_ref(), real))?);
+    let python = PathBuf::from(python.or_else(|| stdout_of("python3".as_ref(), real))?);
     let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("bare-python");
     let folder = environment.join("bin");
     let link = folder.join("python3");
@@ -203,7 +203,7 @@ fn interpreters() -> Option<PathBuf> {
         fs::write(stamp, made_of).unwrap();
     }
     // This does not work with every installation.
-    said(&link, "import json, threading").map(|_| folder)
+    stdout_of(&link, "import json, threading").map(|_| folder)
 }
 
 #[cfg(not(unix))]
@@ -246,12 +246,17 @@ pub(crate) fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
 }
 
 /// Checks a Python program of `tests/fixtures/nodes/`, given with its arguments, from seed 1.
-pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said {
+pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> CommandOutput {
     check_test_node_from(1, folder, node, options)
 }
 
 /// As `check_test_node`, from any seed.
-pub(crate) fn check_test_node_from(seed: u64, folder: &Path, node: &str, options: &str) -> Said {
+pub(crate) fn check_test_node_from(
+    seed: u64,
+    folder: &Path,
+    node: &str,
+    options: &str,
+) -> CommandOutput {
     let seed = seed.to_string();
     let nodes = shell_words::quote(TEST_NODES);
     let bin = format!("python3 -B {nodes}/{node}");
@@ -261,11 +266,11 @@ pub(crate) fn check_test_node_from(seed: u64, folder: &Path, node: &str, options
 }
 
 /// Replays a plan of `tests/fixtures/plans/known-bugs/` on a program. Its command line starts at the root of the repository.
-pub(crate) fn replay_saved(plan: &str, bin: &str) -> Said {
+pub(crate) fn replay_saved(plan: &str, bin: &str) -> CommandOutput {
     let results = empty_folder(&format!("saved-{plan}"));
     let plan = format!("tests/fixtures/plans/known-bugs/{plan}.json");
     let replay = ["replay", &plan, "--bin", bin, "--results"];
-    Said::by(sibcheck(root(), &replay).arg(results))
+    CommandOutput::capture(sibcheck(root(), &replay).arg(results))
 }
 
 /// A Python adapter that, in quick runs, gets no scripts with many replicas. Those take most of the time of a check.
@@ -284,25 +289,25 @@ pub(crate) fn storage_project(name: &str) -> PathBuf {
 }
 
 /// Runs the command of [`sibcheck`] to its end.
-pub(crate) fn run_args(folder: &Path, arguments: &[&str]) -> Said {
-    Said::by(&mut sibcheck(folder, arguments))
+pub(crate) fn run_args(folder: &Path, arguments: &[&str]) -> CommandOutput {
+    CommandOutput::capture(&mut sibcheck(folder, arguments))
 }
 
 /// As [`run_args`], with the arguments in one line. It is split at each space, and has no quoting.
-pub(crate) fn run_words(folder: &Path, line: &str) -> Said {
+pub(crate) fn run_words(folder: &Path, line: &str) -> CommandOutput {
     run_args(folder, &line.split(' ').collect::<Vec<_>>())
 }
 
 /// Runs a script of [`shell`] to its end.
-pub(crate) fn run_script(folder: &Path, script: &str) -> Said {
-    Said::by(&mut shell(folder, script))
+pub(crate) fn run_script(folder: &Path, script: &str) -> CommandOutput {
+    CommandOutput::capture(&mut shell(folder, script))
 }
 
 /// Runs `sibcheck` in a folder, with arguments as a shell would split them.
-pub(crate) fn run_line(folder: &Path, line: &str) -> Said {
+pub(crate) fn run_line(folder: &Path, line: &str) -> CommandOutput {
     let words = shell_words::split(line).unwrap();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    Said::by(&mut sibcheck_as_given(folder, &words))
+    CommandOutput::capture(&mut sibcheck_as_given(folder, &words))
 }
 
 /// The command that runs `sibcheck` in a folder, with exactly these arguments.
@@ -319,15 +324,15 @@ pub(crate) fn sibcheck_as_given(folder: &Path, arguments: &[&str]) -> Command {
 
 /// The output of a command, and how it ended.
 #[derive(Debug)]
-pub(crate) struct Said {
+pub(crate) struct CommandOutput {
     /// `None` if a signal ended it.
     pub(crate) code: Option<i32>,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
 }
 
-impl Said {
-    pub(crate) fn of(output: Output) -> Self {
+impl CommandOutput {
+    pub(crate) fn new(output: Output) -> Self {
         let text = |bytes| String::from_utf8(bytes).unwrap();
         Self {
             code: output.status.code(),
@@ -337,8 +342,8 @@ impl Said {
     }
 
     /// Runs a command to its end.
-    pub(crate) fn by(command: &mut Command) -> Self {
-        Self::of(command.output().unwrap())
+    pub(crate) fn capture(command: &mut Command) -> Self {
+        Self::new(command.output().unwrap())
     }
 
     /// The text on stdout without line breaks.
@@ -354,9 +359,9 @@ impl Said {
         assert_eq!(self.code, Some(code), "{stdout}{stderr}");
         let unwrapped = self.unwrapped();
         for word in words {
-            let said = [stdout, stderr, &unwrapped].map(|text| text.contains(word));
+            let has_word = [stdout, stderr, &unwrapped].map(|text| text.contains(word));
             assert!(
-                said.contains(&true),
+                has_word.contains(&true),
                 "{word:?} is missing:\n{stdout}{stderr}"
             );
         }
@@ -409,6 +414,6 @@ pub(crate) fn test_stored(kind: &str, class: &str) {
             .current_dir(ROOT)
             .env("PATH", path())
             .env("SIBCHECK", env!("CARGO_BIN_EXE_sibcheck"));
-        Said::by(&mut python).expect(0, &[]);
+        CommandOutput::capture(&mut python).expect(0, &[]);
     }
 }

@@ -448,11 +448,11 @@ fn a_declared_path_that_fits_only_some_functions_is_refused() {
 #[test]
 fn a_record_without_a_function_is_no_report_of_etcd() {
     let record = r#"{"client":0,"path":"docs:patch","args":{"text":"a"},"start":0,"end":9}"#;
-    let said = verify("path", record, "");
+    let output = verify("path", record, "");
     assert!(
-        said.stderr.contains("--field function=PATH"),
+        output.stderr.contains("--field function=PATH"),
         "{}",
-        said.stderr
+        output.stderr
     );
 }
 

@@ -299,11 +299,11 @@ fn what_the_memory_does_not_hold_ends_as_a_failure_of_the_machine() {
         .args(["-c", &limited, env!("CARGO_BIN_EXE_sibcheck")])
         .output()
         .unwrap();
-    let said = stderr(&ended);
-    assert_eq!(code(&ended), 5, "{said}");
+    let output = stderr(&ended);
+    assert_eq!(code(&ended), 5, "{output}");
     // Rust may add a note on backtraces.
-    let first = said.lines().next().unwrap_or_default();
-    assert!(first.contains("memory"), "{said}");
+    let first = output.lines().next().unwrap_or_default();
+    assert!(first.contains("memory"), "{output}");
 }
 
 #[test]
@@ -334,7 +334,10 @@ fn a_result_folder_is_judged_and_compared_with_its_results() {
     let folder = crate::support::empty_folder("verify-result-folder");
     let write = |name: &str, text: &str| std::fs::write(folder.join(name), text).unwrap();
     let verify = |path: &str| {
-        crate::support::Said::by(&mut crate::support::sibcheck(&folder, &["verify", path]))
+        crate::support::CommandOutput::capture(&mut crate::support::sibcheck(
+            &folder,
+            &["verify", path],
+        ))
     };
     // The register holds 0 at first, and 0 is written later, too.
     write(

@@ -506,12 +506,12 @@ fn a_users_model_gets_no_response_after_a_timeout() {
         )
         .unwrap();
         if have("python3") {
-            let said = run_line(&folder, "verify history --model m.py");
+            let output = run_line(&folder, "verify history --model m.py");
             assert_eq!(
-                said.stdout.starts_with("VIOLATED"),
+                output.stdout.starts_with("VIOLATED"),
                 is_violated,
                 "{}",
-                said.stdout
+                output.stdout
             );
         }
     }

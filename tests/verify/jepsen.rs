@@ -39,8 +39,8 @@ fn the_nemesis_is_shown_near_a_proof() {
             "begun before step 1, in lines 3 and 6: start [",
             "during step 2, in line 8: kill",
         ];
-        let said = verify("nemesis", &history.concat(), flags).expect(1, &shown);
-        assert!(!said.stdout.contains("line 10: stop"));
+        let output = verify("nemesis", &history.concat(), flags).expect(1, &shown);
+        assert!(!output.stdout.contains("line 10: stop"));
     }
 }
 
@@ -86,8 +86,8 @@ fn faults_are_in_force_until_their_own_kind_is_healed() {
             format!(":nemesis :info :{name} nil\n:nemesis :info :{name} \"{nodes}\"\n")
         });
         let history = events.collect::<Vec<_>>().concat() + STALE_READ;
-        let said = verify("in-force", &history, "").expect(1, shown);
-        assert!(!said.stdout.contains(hidden), "{}", said.stdout);
+        let output = verify("in-force", &history, "").expect(1, shown);
+        assert!(!output.stdout.contains(hidden), "{}", output.stdout);
     }
 }
 
@@ -107,20 +107,20 @@ fn the_numbers_of_events_have_no_unit() {
 {"type":"invoke","client":"ann","f":"read","key":"k","final":true}
 {"type":"ok","client":"ann","siblings":[]}
 "#;
-    let said =
+    let output =
         verify("numbers", history, "").expect(1, &["1. at 1 ann: write", "2. at 3 ann: final"]);
     assert!(
-        !said.stdout.contains(" ns") && !said.stdout.contains("at ?"),
+        !output.stdout.contains(" ns") && !output.stdout.contains("at ?"),
         "{}",
-        said.stdout
+        output.stdout
     );
 }
 
 #[test]
 fn a_start_that_is_no_time_is_not_called_missing() {
     let history = "client,op,key,value,start,end\nann,put,x,1,n/a,20\n";
-    let said = verify("start", history, "").expect(2, &["not a time: .start"]);
-    assert!(!said.stderr.contains("not under a known name"));
+    let output = verify("start", history, "").expect(2, &["not a time: .start"]);
+    assert!(!output.stderr.contains("not under a known name"));
 }
 
 #[test]

@@ -4,9 +4,9 @@
 
 use std::fs;
 
-use crate::support::{Said, empty_folder, run_line};
+use crate::support::{CommandOutput, empty_folder, run_line};
 
-fn verify(name: &str, [a, b]: [&str; 2], flags: &str) -> Said {
+fn verify(name: &str, [a, b]: [&str; 2], flags: &str) -> CommandOutput {
     let folder = empty_folder(&format!("join-{name}"));
     for (name, text) in [("a", a), ("b", b), ("idle", "")] {
         fs::write(folder.join(name), text).unwrap();

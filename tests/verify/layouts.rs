@@ -68,8 +68,8 @@ fn a_refusal_suggests_a_filter_that_reads_the_file() {
             "c invoke put x 7",
         ),
     ] {
-        let said = verify("advice", text, "").expect(2, &["first record: ", missing]);
-        let flags = said
+        let output = verify("advice", text, "").expect(2, &["first record: ", missing]);
+        let flags = output
             .stderr
             .rsplit("to start from: ")
             .next()

@@ -4,9 +4,9 @@
 
 use std::{fmt::Write, fs};
 
-use crate::support::{Said, empty_folder, have, histories::verify, run_line};
+use crate::support::{CommandOutput, empty_folder, have, histories::verify, run_line};
 
-fn mapped(text: &str, filter: &str) -> Said {
+fn mapped(text: &str, filter: &str) -> CommandOutput {
     verify(
         "map",
         text,
@@ -179,13 +179,13 @@ fn the_output_can_say_each_outcome_and_condition() {
             r#"{{f: "put", value: 1, version: 5, start: 1, end: 2}}, {{{second}, value: 2, start: 3, end: 4}},
             {{f: "get", value: {found}, start: 5, end: 6}}"#
         );
-        let said = mapped("{}", &filter);
+        let output = mapped("{}", &filter);
         assert_eq!(
-            said.code,
+            output.code,
             Some(code),
             "{second}\n{}{}",
-            said.stdout,
-            said.stderr
+            output.stdout,
+            output.stderr
         );
     }
     mapped(LINES, "{f: \"acquire\", owner: .t, start: .t, end: .t}").expect(1, &["model: mutex"]);

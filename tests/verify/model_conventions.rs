@@ -96,9 +96,9 @@ fn models_keep_what_they_have_seen() {
 /// Checks that a history is unknown, that its report names an option, and that both suggestions settle it.
 fn assert_disagree(history: &str, option: &str) {
     let text = edn(history);
-    let said = verify("disagree", &text, "--format json").expect(3, &[option]);
+    let output = verify("disagree", &text, "--format json").expect(3, &[option]);
     for (before, after, code) in [("violated with ", " (", 1), ("but not with ", ";", 0)] {
-        let flags = said.stdout.split(before).nth(1).unwrap();
+        let flags = output.stdout.split(before).nth(1).unwrap();
         let flags = flags.split(after).next().unwrap();
         verify_confirmed("disagree", &text, flags).expect(code, &[]);
     }
@@ -483,8 +483,12 @@ fn a_lack_of_memory_is_a_message() {
     let script =
         "ulimit -d 100000; (printf '{\"type\":\"'; head -c 200000000 /dev/zero) | \"$0\" verify -";
     let mut shell = std::process::Command::new("sh");
-    crate::support::Said::by(shell.args(["-c", script, env!("CARGO_BIN_EXE_sibcheck")]))
-        .expect(5, &["out of memory"]);
+    crate::support::CommandOutput::capture(shell.args([
+        "-c",
+        script,
+        env!("CARGO_BIN_EXE_sibcheck"),
+    ]))
+    .expect(5, &["out of memory"]);
 }
 
 #[test]

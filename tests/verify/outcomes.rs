@@ -87,12 +87,12 @@ fn three_writes(function: &str, [success, refusal]: [&str; 2], read: &str) -> [S
         ("read", read, ""),
     ];
     let (mut events, mut records) = (String::new(), String::new());
-    for (at, (f, value, said)) in operations.into_iter().enumerate() {
+    for (at, (f, value, output)) in operations.into_iter().enumerate() {
         let asked = if f == "read" { "null" } else { value };
-        let said = if said.is_empty() {
+        let output = if output.is_empty() {
             ""
         } else {
-            &format!(",{said}")
+            &format!(",{output}")
         };
         let (start, end) = (2 * at, 2 * at + 1);
         writeln!(
@@ -102,12 +102,12 @@ fn three_writes(function: &str, [success, refusal]: [&str; 2], read: &str) -> [S
         .unwrap();
         writeln!(
             events,
-            r#"{{"type":"ok","client":1,"f":"{f}","value":{value}{said}}}"#
+            r#"{{"type":"ok","client":1,"f":"{f}","value":{value}{output}}}"#
         )
         .unwrap();
         writeln!(
             records,
-            r#"{{"op":"{f}","value":{value},"start":{start},"end":{end}{said}}}"#
+            r#"{{"op":"{f}","value":{value},"start":{start},"end":{end}{output}}}"#
         )
         .unwrap();
     }
@@ -246,8 +246,8 @@ fn an_error_may_say_that_a_condition_was_false() {
 #[test]
 fn a_field_with_a_declared_outcome_stays_in_its_response() {
     let history = edn(r#"1 lock > :ok; 2 lock > :ok :why "GRANTED""#);
-    let said = verify("stays", &history, "--model mutex --outcome ok=why=GRANTED");
-    said.expect(1, &[r#"→ ok why="GRANTED""#]);
+    let output = verify("stays", &history, "--model mutex --outcome ok=why=GRANTED");
+    output.expect(1, &[r#"→ ok why="GRANTED""#]);
 }
 
 #[test]

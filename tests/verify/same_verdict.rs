@@ -237,16 +237,16 @@ fn generated_histories_of_each_object() {
             let is_broken = seed % 2 == 1;
             let mut first = None;
             for layout in write_layouts(&folder, &generate(object, seed, is_broken)) {
-                let said = run_line(&folder, &format!("verify {layout} {flags}"));
-                let checks = said
+                let output = run_line(&folder, &format!("verify {layout} {flags}"));
+                let checks = output
                     .stdout
                     .lines()
                     .find(|line| line.starts_with("  checks"))
                     .map(str::to_owned);
-                let verdict = (said.code.unwrap(), checks);
+                let verdict = (output.code.unwrap(), checks);
                 let context = format!(
                     "{object} {flags}, seed {seed}, {layout}:\n{}{}",
-                    said.stdout, said.stderr
+                    output.stdout, output.stderr
                 );
                 assert!(
                     matches!((verdict.0, is_broken), (0 | 3, _) | (1, true)),

@@ -1,14 +1,14 @@
 //! A result of a write that has two readings is a question, which one option settles either way.
 
 use crate::support::{
-    Said,
+    CommandOutput,
     histories::{edn, verify},
 };
 
 const OLD_VALUES: &str = "--model revisioned --convention returns-old-value,usual";
 
 /// Checks a table with these further columns, whose rows follow each other.
-fn verify_table(columns: &str, rows: &str, flags: &str) -> Said {
+fn verify_table(columns: &str, rows: &str, flags: &str) -> CommandOutput {
     let mut lines = vec![format!("start,end,op,{columns}")];
     let rows = rows.split(' ').zip(0..);
     lines.extend(rows.map(|(row, at)| format!("{},{},{row}", 2 * at, 2 * at + 1)));
@@ -502,7 +502,7 @@ fn a_declared_text_leaves_the_other_versions_of_puts_checked() {
 }
 
 /// Checks records that follow each other, given their other fields.
-fn check_records(records: &[String], flags: &str) -> Said {
+fn check_records(records: &[String], flags: &str) -> CommandOutput {
     let lines = records
         .iter()
         .zip(0..)

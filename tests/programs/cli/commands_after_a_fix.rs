@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{Said, have, project, run_script};
+use crate::support::{CommandOutput, have, project, run_script};
 
 /// Unique ids. They lack the node's name until `broken` is false, and a lock until `racy` is.
 const IDS: &str = r#"
@@ -70,7 +70,7 @@ public class Clock {
 "#;
 
 /// The commands behind these labels, each of which the report must have.
-fn commands(report: &Said, labels: &[&str]) -> Vec<String> {
+fn commands(report: &CommandOutput, labels: &[&str]) -> Vec<String> {
     let command = |label: &&str| {
         let mut lines = report.stdout.lines().chain(report.stderr.lines());
         let found = lines.find_map(|line| line.trim_start().strip_prefix(label));
@@ -81,7 +81,7 @@ fn commands(report: &Said, labels: &[&str]) -> Vec<String> {
 }
 
 /// Runs a check, and then the commands of its report and its kept case, before and after each edit.
-fn follow(folder: &Path, check: &str, labels: &[&str], edits: &[(&str, i32)]) -> Said {
+fn follow(folder: &Path, check: &str, labels: &[&str], edits: &[(&str, i32)]) -> CommandOutput {
     let report = run_script(folder, check).expect(1, &[]);
     let mut all = commands(&report, labels);
     let keep = &commands(&report, &["keep "])[0];

@@ -12,10 +12,12 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{CHECK_NODE, ROOT, Said, TEST_NODES, have, of_each, root, run_args, search};
+use crate::support::{
+    CHECK_NODE, CommandOutput, ROOT, TEST_NODES, have, of_each, root, run_args, search,
+};
 
 /// Runs `sibcheck` in an empty folder of the test's own.
-fn run_in(name: &str, arguments: &[&str]) -> Said {
+fn run_in(name: &str, arguments: &[&str]) -> CommandOutput {
     run_args(&lasting_folder(name), arguments)
 }
 
@@ -49,8 +51,8 @@ fn maelstroms_workloads_are_found_out() {
         let bin = node(&format!("workloads.py {workload}"));
         let brief = ["--nodes", "1", "--runs", "1", "--leave-out", "all"];
         let check = [&["check", "--bin", &bin][..], &brief].concat();
-        let said = run_in(&format!("workloads-{workload}"), &check);
-        said.expect(0, &[&format!("dialect {workload},")]);
+        let output = run_in(&format!("workloads-{workload}"), &check);
+        output.expect(0, &[&format!("dialect {workload},")]);
     });
 }
 
@@ -98,53 +100,57 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
     )
     .unwrap();
     let bin = "python3 node.py";
-    let said = run_in("start", &["check", "--bin", bin]);
-    assert_eq!(said.code, Some(4), "{said:?}");
-    let told = said.stderr.matches("ModuleNotFoundError").count();
+    let output = run_in("start", &["check", "--bin", bin]);
+    assert_eq!(output.code, Some(4), "{output:?}");
+    let told = output.stderr.matches("ModuleNotFoundError").count();
     assert_eq!(
-        (told, said.stderr.lines().count() < 9),
+        (told, output.stderr.lines().count() < 9),
         (1, true),
-        "{said:?}"
+        "{output:?}"
     );
-    assert!(said.stderr.starts_with("error: node n1 died"), "{said:?}");
+    assert!(
+        output.stderr.starts_with("error: node n1 died"),
+        "{output:?}"
+    );
     for command in [
         &["check", "--bin", bin, "--dialect", "vc"][..],
         &["conform", "--bin", bin, "--dialect", "vc"],
     ] {
-        let said = run_in("start", command);
-        assert_eq!(said.code, Some(4), "{said:?}");
-        assert_eq!(said.stdout.matches("ModuleNotFoundError").count(), 1);
-        assert!(!said.stdout.contains("unsupported"), "{said:?}");
+        let output = run_in("start", command);
+        assert_eq!(output.code, Some(4), "{output:?}");
+        assert_eq!(output.stdout.matches("ModuleNotFoundError").count(), 1);
+        assert!(!output.stdout.contains("unsupported"), "{output:?}");
     }
 }
 
 #[test]
 fn what_answers_nothing_is_told_in_few_lines() {
-    let said = run_in(
+    let output = run_in(
         "cat",
         &["check", "--bin", "cat", "--response-timeout-ms", "50"],
     );
-    assert_eq!(said.code, Some(4), "{said:?}");
-    assert!(said.stderr.lines().count() <= 3, "{said:?}");
+    assert_eq!(output.code, Some(4), "{output:?}");
+    assert!(output.stderr.lines().count() <= 3, "{output:?}");
     assert!(
-        said.stderr
+        output
+            .stderr
             .contains("it did not respond to init, although it writes other messages")
     );
 }
 
 #[test]
 fn a_folder_and_a_command_without_quotes_are_told_as_such() {
-    let said = run_in("folder", &["check", "--bin", ROOT]);
-    assert_eq!(said.code, Some(2), "{said:?}");
-    assert!(said.stderr.contains("it is a folder"), "{said:?}");
+    let output = run_in("folder", &["check", "--bin", ROOT]);
+    assert_eq!(output.code, Some(2), "{output:?}");
+    assert!(output.stderr.contains("it is a folder"), "{output:?}");
     for command in [
         &["check", "--bin", "python3", "x.py", "--seed", "1"][..],
         &["conform", "--bin", "python3", "x.py"],
     ] {
-        let said = run_in("quotes", command);
-        assert_eq!(said.code, Some(2), "{said:?}");
+        let output = run_in("quotes", command);
+        assert_eq!(output.code, Some(2), "{output:?}");
         let hint = "a command of several words is given in quotes: --bin 'python3 x.py'";
-        assert!(said.stderr.contains(hint), "{said:?}");
+        assert!(output.stderr.contains(hint), "{output:?}");
     }
 }
 
@@ -181,9 +187,9 @@ fn a_program_that_reads_the_report_always_gets_one_document() {
         (&["replay", "--format", "json", &history], 2),
         (&["replay", "--format", "json", "."], 3),
     ] {
-        let said = run_in("document", command);
-        assert_eq!(said.code, Some(code), "{command:?}: {said:?}");
-        let document: Json = serde_json::from_str(&said.stdout).unwrap();
+        let output = run_in("document", command);
+        assert_eq!(output.code, Some(code), "{command:?}: {output:?}");
+        let document: Json = serde_json::from_str(&output.stdout).unwrap();
         assert_eq!(document["schema_version"], 2, "{document:#}");
         let told = document["exit_code"].as_i64();
         assert!(
@@ -205,10 +211,10 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         "--runs",
         "1,2,3,4,5",
     ];
-    let said = run_in("runs", &too_many);
-    assert_eq!(said.code, Some(2), "{said:?}");
+    let output = run_in("runs", &too_many);
+    assert_eq!(output.code, Some(2), "{output:?}");
     let told = "5 numbers, and there are 3 fault levels (no faults, reordering, partitions)";
-    assert!(said.stderr.contains(told), "{said:?}");
+    assert!(output.stderr.contains(told), "{output:?}");
     // The result of a run depends only on its seed, not on what ended the check.
     let timed = run_in(
         "runs",
@@ -240,11 +246,11 @@ fn how_many_runs_and_nodes_there_are_is_said() {
             "--ops",
             "20",
         ];
-        let said = run_in("runs", &[&claimed[..], &brief].concat());
-        assert_eq!(said.code, Some(0), "{said:?}");
+        let output = run_in("runs", &[&claimed[..], &brief].concat());
+        assert_eq!(output.code, Some(0), "{output:?}");
         let told =
             "nodes       3, as --claim eventual needs replicas; use --nodes N for another number";
-        assert!(said.stdout.contains(told), "{said:?}");
+        assert!(output.stdout.contains(told), "{output:?}");
     }
 }
 
@@ -257,8 +263,8 @@ fn each_store_is_run_as_often_as_the_command_says() {
         let all = [&["check", "--verbose", "--seed", "5"], &stores[..], flags].concat();
         run_in("each-store", &all)
     };
-    let runs = |said: &Said| -> Vec<String> {
-        let rows = said.stdout.lines();
+    let runs = |output: &CommandOutput| -> Vec<String> {
+        let rows = output.stdout.lines();
         let rows = rows.filter_map(|row| row.trim().strip_prefix("runs "));
         let runs = rows.map(|row| row.trim().split(" of ").next().unwrap());
         runs.map(|runs| runs.replace(',', "")).collect()
@@ -404,9 +410,12 @@ fn what_a_fuzzer_left_is_replayed() {
     fs::create_dir_all(&artifacts).unwrap();
     fs::write(artifacts.join("crash-0123"), b"{\"src\":").unwrap();
     let crash = "fuzz/artifacts/protocol_decode/crash-0123";
-    let said = run_in("artifacts", &["replay", crash]);
-    assert_eq!(said.code, Some(0), "{said:?}");
-    assert!(said.stdout.contains("ok    protocol_decode"), "{said:?}");
+    let output = run_in("artifacts", &["replay", crash]);
+    assert_eq!(output.code, Some(0), "{output:?}");
+    assert!(
+        output.stdout.contains("ok    protocol_decode"),
+        "{output:?}"
+    );
 }
 
 #[test]

@@ -39,9 +39,9 @@ fn what_has_no_end_is_refused_with_its_bound() {
         (&["replay", "history.jsonl"], "no known format"),
     ] {
         let output = sibcheck(&folder, &[]).args(arguments).output().unwrap();
-        let said = support::stderr(&output);
-        assert_eq!(output.status.code(), Some(2), "{arguments:?}: {said}");
-        assert!(said.contains(bound), "{arguments:?}: {said}");
+        let result = support::stderr(&output);
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}: {result}");
+        assert!(result.contains(bound), "{arguments:?}: {result}");
     }
 }
 
@@ -54,9 +54,9 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
             .args(["generate", what, "--output", "/dev/full"])
             .output()
             .unwrap();
-        let said = support::stderr(&output);
-        assert_eq!(output.status.code(), Some(5), "{said}");
-        assert!(said.contains("No space left"), "{said}");
+        let result = support::stderr(&output);
+        assert_eq!(output.status.code(), Some(5), "{result}");
+        assert!(result.contains("No space left"), "{result}");
         // Files are limited to 8 blocks of 512 or 1,024 bytes, so writing fails as on a full disk.
         let program = env!("CARGO_BIN_EXE_sibcheck");
         let command = format!(
@@ -68,9 +68,9 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
             .current_dir(&folder)
             .output()
             .unwrap();
-        let said = support::stderr(&output);
-        assert_eq!(output.status.code(), Some(5), "{said}");
-        assert!(said.contains("history"), "{said}");
+        let result = support::stderr(&output);
+        assert_eq!(output.status.code(), Some(5), "{result}");
+        assert!(result.contains("history"), "{result}");
         assert_eq!(inside(&folder), [""; 0]);
     }
     // An existing file stays unchanged.
@@ -109,11 +109,11 @@ fn results_that_cannot_be_written_are_told_before_anything_starts() {
                 .args(what)
                 .output()
                 .unwrap();
-            let said = support::stderr(&output);
-            assert_eq!(output.status.code(), Some(5), "{results}: {said}");
+            let result = support::stderr(&output);
+            assert_eq!(output.status.code(), Some(5), "{results}: {result}");
             assert!(
-                said.contains(results) && said.contains("--results"),
-                "{said}"
+                result.contains(results) && result.contains("--results"),
+                "{result}"
             );
             assert!(output.stdout.is_empty());
         }

@@ -59,9 +59,9 @@ fn assert_repeats(folder: &Path, arguments: &[&str]) {
         behind(report, "  replay      "),
     ] {
         let again = paste(folder, command);
-        let said = support::stdout(&again);
+        let output = support::stdout(&again);
         assert_eq!(again.status.code(), Some(1), "{command}: {again:?}");
-        assert!(said.contains(name), "{command}: {said}");
+        assert!(output.contains(name), "{command}: {output}");
     }
     assert!(!folder.join("acted").exists(), "{report}");
 }

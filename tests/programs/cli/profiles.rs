@@ -29,9 +29,9 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
         for (command, small_runs) in [("check", 1), ("fuzz", 0)] {
             fs::write(folder.join("starts"), "").unwrap();
             let line = format!("{command} --seed 1 --runs 3");
-            let said = run_line(&folder, &line);
-            let said = said.expect(0, &[&format!("sibcheck {line} --verbose")]);
-            assert!(said.stderr.contains("using the profile sibcheck.toml"));
+            let output = run_line(&folder, &line);
+            let output = output.expect(0, &[&format!("sibcheck {line} --verbose")]);
+            assert!(output.stderr.contains("using the profile sibcheck.toml"));
             assert_eq!(
                 read("starts").lines().count(),
                 3 + small_runs + directed_runs

@@ -64,12 +64,12 @@ fn a_junit_report_of_a_history_is_good_only_with_exit_code_0() {
             &["--claim", "linearizable"],
         ] {
             let words = [&["verify", "--format", "junit", file][..], flags].concat();
-            let said = run_args(&folder, &words);
-            let (cases, passed) = cases(&said.stdout);
+            let output = run_args(&folder, &words);
+            let (cases, passed) = cases(&output.stdout);
             assert!(!cases.is_empty());
-            assert_eq!(passed, said.code == Some(0), "{words:?}: {said:?}");
+            assert_eq!(passed, output.code == Some(0), "{words:?}: {output:?}");
             let failed = names(&cases, NonSuccessKind::Failure);
-            assert_eq!(failed.is_empty(), said.code != Some(1), "{words:?}");
+            assert_eq!(failed.is_empty(), output.code != Some(1), "{words:?}");
             *(if passed { &mut good } else { &mut bad }) += 1;
         }
     }
@@ -97,11 +97,14 @@ fn a_case_that_is_not_judged_does_not_pass_in_a_junit_report() {
     ];
     let case = case.join("\n") + "\n";
     fs::write(folder.join("case.txt"), case).unwrap();
-    let said = run_args(&folder, &["replay", "case.txt", "--format", "junit"]);
-    let (cases, _) = cases(&said.stdout);
-    assert_eq!(cases.len(), 1, "{said:?}");
+    let output = run_args(&folder, &["replay", "case.txt", "--format", "junit"]);
+    let (cases, _) = cases(&output.stdout);
+    assert_eq!(cases.len(), 1, "{output:?}");
     let status = &cases[0].status;
-    assert!(matches!(status, TestCaseStatus::Skipped { .. }), "{said:?}");
+    assert!(
+        matches!(status, TestCaseStatus::Skipped { .. }),
+        "{output:?}"
+    );
 }
 
 #[test]
@@ -127,10 +130,10 @@ fn a_junit_report_of_a_check_is_good_only_with_exit_code_0() {
         ("verify nowhere.jsonl", 2, None, Some("readable")),
     ] {
         let words: Vec<&str> = words.split(' ').chain(["--format", "junit"]).collect();
-        let said = run_args(&folder, &words);
-        assert_eq!(said.code, Some(code), "{words:?}: {said:?}");
-        let (cases, good) = cases(&said.stdout);
-        assert_eq!(good, code == 0, "{words:?}: {said:?}");
+        let output = run_args(&folder, &words);
+        assert_eq!(output.code, Some(code), "{words:?}: {output:?}");
+        let (cases, good) = cases(&output.stdout);
+        assert_eq!(good, code == 0, "{words:?}: {output:?}");
         for (kind, expected) in [
             (NonSuccessKind::Failure, failure),
             (NonSuccessKind::Error, error),
@@ -164,9 +167,9 @@ fn a_junit_report_tells_of_saved_cases_and_of_demands() {
     let nodes = root().join("examples/nodes/python");
     for (node, code) in [("vc_store.py", 0), ("vc_store_lossy.py", 1)] {
         let bin = format!("python3 {}/{node}", nodes.to_str().unwrap());
-        let said = run_args(&folder, &["conform", "--bin", &bin, "--format", "junit"]);
-        assert_eq!(said.code, Some(code), "{said:?}");
-        let (cases, good) = cases(&said.stdout);
+        let output = run_args(&folder, &["conform", "--bin", &bin, "--format", "junit"]);
+        assert_eq!(output.code, Some(code), "{output:?}");
+        let (cases, good) = cases(&output.stdout);
         assert_eq!(good, code == 0);
         assert!(cases.len() > 3, "{cases:?}");
     }

@@ -15,7 +15,7 @@ use std::{
 use sibcheck_base::fault_name::FaultName;
 use sibcheck_process::node_folder;
 
-use crate::support::{self, Said, run_line};
+use crate::support::{self, CommandOutput, run_line};
 
 const QUICK: &str =
     "--dialect lin-kv --nodes 1 --leave-out all --seed 1 --ops 20 --runs 2 --shrink-for 0s";
@@ -46,7 +46,7 @@ fn snapshot(folder: &Path) -> Vec<(PathBuf, u32, i64, Vec<u8>)> {
     files
 }
 
-fn check_quickly(folder: &Path, bin: &str, flags: &str) -> Said {
+fn check_quickly(folder: &Path, bin: &str, flags: &str) -> CommandOutput {
     run_line(folder, &format!("check --bin '{bin}' {QUICK} {flags}"))
 }
 
@@ -84,14 +84,14 @@ fn no_fault_changes_a_file_that_a_node_has_linked() {
             let line = format!(
                 "check --bin '{bin}' {flags} --time virtual --all-faults-at-once --faults {faults}"
             );
-            let said = run_line(&folder, &line);
+            let output = run_line(&folder, &line);
             assert_eq!(snapshot(&user), before, "{faults}, {habit}");
             assert!(
-                matches!(said.code, Some(0 | 1 | 3)),
-                "{faults}, {habit}: {said:?}"
+                matches!(output.code, Some(0 | 1 | 3)),
+                "{faults}, {habit}: {output:?}"
             );
             if habit == "link" && is_survived {
-                said.expect(0, &[faults]);
+                output.expect(0, &[faults]);
             }
         }
     });
@@ -126,7 +126,7 @@ fn old_data_in_the_working_directory_accuses_no_store() {
     }
     let folder = guest_project("old-data", "store.py");
     let script = r#"for key in $(seq 0 20); do echo '{"src":"c","dest":"n1","body":{"type":"write","msg_id":1,"key":'$key',"value":-7}}'; done | SIBCHECK_DATA_DIR=. python3 store.py"#;
-    Said::by(&mut support::shell(&folder, script)).expect(0, &["write_ok"]);
+    CommandOutput::capture(&mut support::shell(&folder, script)).expect(0, &["write_ok"]);
     let before = snapshot(&folder.join("data"));
     for bin in ["python3 -S -m store", "python3 -S store.py data"] {
         check_quickly(&folder, bin, "--faults none").expect(0, &["no old data from data"]);
@@ -164,7 +164,7 @@ fn corruption_spares_the_copies_of_code() {
     let flags = "--faults corruption --all-faults-at-once --save-first";
     check_quickly(&folder, "python3 -S -m store", flags).expect(0, &[]);
     let grep = "grep -rh 'was corrupted' sibcheck-results --include=timeline.txt";
-    let flips = Said::by(&mut support::shell(&folder, grep))
+    let flips = CommandOutput::capture(&mut support::shell(&folder, grep))
         .expect(0, &[])
         .stdout;
     assert!(
@@ -210,7 +210,7 @@ fn an_ordinary_user_checks_a_node_with_a_read_only_folder() {
     let script = format!(
         "{as_user} sibcheck check --bin 'python3 -S store.py --seal' {QUICK} --faults power-loss,corruption"
     );
-    Said::by(&mut support::shell(&folder, &script)).expect(0, &["power-loss"]);
+    CommandOutput::capture(&mut support::shell(&folder, &script)).expect(0, &["power-loss"]);
     assert!(!folder.join("sibcheck-results").exists());
 }
 
@@ -261,7 +261,7 @@ fn a_report_replaces_no_input() {
         "merge plans/a.json --output ./plans/a.json",
         "check --bin 'python3 store.py' --output store.py",
     ] {
-        Said::by(&mut support::shell(&folder, &format!("sibcheck {line}")))
+        CommandOutput::capture(&mut support::shell(&folder, &format!("sibcheck {line}")))
             .expect(2, &["would replace"]);
         assert_eq!(snapshot(&folder), before, "{line}");
     }

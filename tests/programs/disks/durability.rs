@@ -3,13 +3,13 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use crate::support::{ROOT, Said, TEST_NODES, empty_folder, have, run_line, search};
+use crate::support::{CommandOutput, ROOT, TEST_NODES, empty_folder, have, run_line, search};
 
 const PLAIN: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas";
 const BRIEF: &str = "check --seed 1 --runs 1 --ops 30 --shrink-for 0s";
 const LONGER: &str = "check --seed 1 --runs 4 --ops 100 --shrink-for 0s";
 
-fn run_on_journal(command: &str, class: &str, options: &str) -> Said {
+fn run_on_journal(command: &str, class: &str, options: &str) -> CommandOutput {
     let folder = empty_folder(&format!("durability-{class}"));
     run_line(
         &folder,
@@ -28,12 +28,12 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
         ("CannotRestart", PLAIN),
         ("SetIgnoresJournal", "--dialect g-set --nodes 1"),
     ] {
-        let said =
+        let output =
             run_on_journal(BRIEF, class, options).expect(3, &["needs the fault crash", "synced"]);
         assert_eq!(
-            said.stdout.matches("fails only under").count(),
+            output.stdout.matches("fails only under").count(),
             1,
-            "{said:?}"
+            "{output:?}"
         );
     }
     run_on_journal("init", "IgnoresJournal", PLAIN)
@@ -56,8 +56,8 @@ fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
         ("Lazy", "survive a power loss"),
         ("SyncsOnlyStderr", "survive a restart"),
     ] {
-        let said = run_on_journal(BRIEF, class, PLAIN).expect(0, &[loss]);
-        let text = said.unwrapped();
+        let output = run_on_journal(BRIEF, class, PLAIN).expect(0, &[loss]);
+        let text = output.unwrapped();
         let (_, rest) = text.split_once("to demand it: --faults ").unwrap();
         run_on_journal(
             BRIEF,

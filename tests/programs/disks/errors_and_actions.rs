@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, FaultName};
 
 use crate::support::{
-    ROOT, Said, TEST_NODES, empty_folder, have, of_each, python, run_line, run_script,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, python, run_line, run_script,
 };
 
 const PLAN: &str = "sibcheck-results/program-seed-1/plan.json";
@@ -18,12 +18,12 @@ fn bin(way: &str) -> String {
     format!("--bin 'python3 -SB {TEST_NODES}/failing_disk.py {way}'")
 }
 
-fn check_in(folder: &Path, way: &str, flags: &str) -> Said {
+fn check_in(folder: &Path, way: &str, flags: &str) -> CommandOutput {
     let usual = "--dialect lin-kv --nodes 1 --leave-out all,cas --seed 1 --ops 40 --runs 4";
     run_line(folder, &format!("check {} {usual} {flags}", bin(way)))
 }
 
-fn check_failing_disk(way: &str, faults: &str) -> Said {
+fn check_failing_disk(way: &str, faults: &str) -> CommandOutput {
     let folder = empty_folder(&format!("internal-{way}-{faults}"));
     check_in(&folder, way, &format!("--faults {faults} --shrink-for 0s"))
 }
@@ -79,13 +79,13 @@ fn a_disk_fault_is_shrunk_saved_and_replayed() {
         return;
     }
     let folder = empty_folder("internal-replay");
-    let said = check_in(
+    let output = check_in(
         &folder,
         "swallows",
         "--faults disk-error,corruption --verbose",
     );
-    let said = said.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
-    assert!(!said.stdout.contains("had a disk error\n"), "{said:?}");
+    let output = output.expect(1, &["disk-error, dialect lin-kv: the finding has it"]);
+    assert!(!output.stdout.contains("had a disk error\n"), "{output:?}");
     let mut plan: Json = serde_json::from_slice(&fs::read(folder.join(PLAN)).unwrap()).unwrap();
     assert_eq!(plan["faults"].as_array().unwrap().len(), 1, "{plan}");
     let history = fs::read_to_string(folder.join(PLAN).with_file_name("history.jsonl")).unwrap();

@@ -5,10 +5,12 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{Said, TEST_NODES, compiled, empty_folder, have, of_each, run_args, search};
+use crate::support::{
+    CommandOutput, TEST_NODES, compiled, empty_folder, have, of_each, run_args, search,
+};
 
 /// Checks registers on one node with these kinds of fault and plain keys and values.
-fn check_registers(name: &str, bin: &str, faults: &str, flags: &[&str]) -> Said {
+fn check_registers(name: &str, bin: &str, faults: &str, flags: &[&str]) -> CommandOutput {
     let folder = empty_folder(&format!("power-{name}"));
     let check = ["check", "--bin", bin, "--dialect", "lin-kv", "--nodes", "1"];
     let plain = ["--leave-out", "all", "--seed", "1", "--all-faults-at-once"];
@@ -42,8 +44,8 @@ fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
         return;
     }
     of_each(&ways(), |(way, _)| {
-        let said = check_registers(way, &python(way), "power-loss", &FLAGS);
-        assert_eq!(said.code, Some(0), "{said:?}");
+        let output = check_registers(way, &python(way), "power-loss", &FLAGS);
+        assert_eq!(output.code, Some(0), "{output:?}");
     });
 }
 
@@ -54,9 +56,9 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
     }
     let faulty: Vec<_> = ways().into_iter().flat_map(|(_, faulty)| faulty).collect();
     of_each(&faulty, |way| {
-        let said = check_registers(way, &python(way), "power-loss", &FLAGS);
-        assert_eq!(said.code, Some(1), "{said:?}");
-        assert!(said.stdout.contains("n1 lost power"), "{said:?}");
+        let output = check_registers(way, &python(way), "power-loss", &FLAGS);
+        assert_eq!(output.code, Some(1), "{output:?}");
+        assert!(output.stdout.contains("n1 lost power"), "{output:?}");
     });
     // After a crash without a power loss, everything that was written is still there.
     let killed = check_registers("killed", &python("log-unsynced"), "crash", &["--runs", "6"]);
@@ -91,8 +93,8 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
     }
     let flags = ["--runs", "20", "--shrink-for", "2s"];
     let name = "replayed";
-    let said = check_registers(name, &python("log-unsynced"), "power-loss", &flags);
-    assert_eq!(said.code, Some(1), "{said:?}");
+    let output = check_registers(name, &python("log-unsynced"), "power-loss", &flags);
+    assert_eq!(output.code, Some(1), "{output:?}");
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("power-{name}"));
     let saved = crate::support::results_in(folder.join("sibcheck-results"))
         .unwrap()
@@ -103,8 +105,8 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
     let plan = plan.display().to_string();
     for (way, code) in [("log-unsynced", 1), ("log", 0)] {
         let replay = ["replay", "--bin", &python(way), &plan];
-        let said = run_args(&folder, &replay);
-        assert_eq!(said.code, Some(code), "{way}: {said:?}");
+        let output = run_args(&folder, &replay);
+        assert_eq!(output.code, Some(code), "{way}: {output:?}");
     }
 }
 
@@ -112,22 +114,22 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
 fn where_power_cannot_be_lost_that_is_said() {
     let folder = empty_folder("power-refused");
     let store = ["check", "--store", "dotted", "--faults", "power-loss"];
-    let said = run_args(&folder, &store);
-    assert_eq!(said.code, Some(2), "{said:?}");
+    let output = run_args(&folder, &store);
+    assert_eq!(output.code, Some(2), "{output:?}");
     assert!(
-        said.stderr.contains("use --faults crash instead"),
-        "{said:?}"
+        output.stderr.contains("use --faults crash instead"),
+        "{output:?}"
     );
     if !have("python3") {
         return;
     }
-    let said = check_registers(
+    let output = check_registers(
         "lockstep",
         &python("log"),
         "power-loss,clock",
         &["--time", "lockstep"],
     );
-    assert_eq!(said.code, Some(2), "{said:?}");
+    assert_eq!(output.code, Some(2), "{output:?}");
     let why = "clocks can be wrong and power can be lost in virtual time only";
-    assert!(said.stderr.contains(why), "{said:?}");
+    assert!(output.stderr.contains(why), "{output:?}");
 }

@@ -10,7 +10,9 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{Said, compiled, empty_folder, have, path, project, run_line, search};
+use crate::support::{
+    CommandOutput, compiled, empty_folder, have, path, project, run_line, search,
+};
 
 const PYTHON: &str = r#"
 import os
@@ -38,8 +40,8 @@ pub(crate) fn adapter_project(name: &str, file: &str, source: &str) -> PathBuf {
 }
 
 /// Runs the command in a row of a report.
-pub(crate) fn follow(folder: &Path, said: &Said, label: &str) -> Said {
-    let line = said
+pub(crate) fn follow(folder: &Path, output: &CommandOutput, label: &str) -> CommandOutput {
+    let line = output
         .stdout
         .lines()
         .find_map(|line| line.trim().strip_prefix(label))
@@ -47,7 +49,7 @@ pub(crate) fn follow(folder: &Path, said: &Said, label: &str) -> Said {
         .trim();
     match line.strip_prefix("sibcheck ") {
         Some(line) => run_line(folder, line),
-        None => Said::by(
+        None => CommandOutput::capture(
             Command::new("sh")
                 .args(["-c", line])
                 .env("PATH", path())
@@ -107,19 +109,19 @@ fn the_printed_commands_fail_until_the_bug_is_fixed() {
         };
         let folder = adapter_project("commands", library, &source.replace("BUG", bug));
         fs::write(folder.join(file), adapter).unwrap();
-        let said = run_line(
+        let output = run_line(
             &folder,
             &format!("check --library '{file}' --seed 1 --runs 200"),
         )
         .expect(code, &[" 3. n"]);
-        assert!(!said.stdout.contains("noise"), "{said:?}");
-        follow(&folder, &said, "test ").expect(1, &[words]);
-        follow(&folder, &said, "replay ").expect(code, &[" 3. n"]);
-        let kept = follow(&folder, &said, "keep ").expect(0, &[]);
+        assert!(!output.stdout.contains("noise"), "{output:?}");
+        follow(&folder, &output, "test ").expect(1, &[words]);
+        follow(&folder, &output, "replay ").expect(code, &[" 3. n"]);
+        let kept = follow(&folder, &output, "keep ").expect(0, &[]);
         follow(&folder, &kept, "run all kept scripts with:").expect(code, &[]);
         run_line(&folder, "replay sibcheck-results").expect(2, &["add --library"]);
         fs::write(folder.join(library), source.replace("BUG", "0")).unwrap();
-        follow(&folder, &said, "test ").expect(0, &[]);
+        follow(&folder, &output, "test ").expect(0, &[]);
         follow(&folder, &kept, "run all kept scripts with:").expect(0, &[]);
         run_line(
             &folder,
@@ -229,10 +231,10 @@ fn shards_jobs_and_formats_agree() {
             assert_eq!(merged[field], whole[field]);
         }
         for format in ["html", "junit", "markdown", "github"] {
-            let said =
+            let output =
                 run_line(&folder, &format!("{check} --format {format}")).expect(code, &[words]);
             assert_eq!(
-                said.stdout.contains(">replica</text>"),
+                output.stdout.contains(">replica</text>"),
                 format == "html" && code == 1
             );
         }
@@ -246,9 +248,9 @@ fn fuzz_keeps_a_second_bug_of_the_same_kind() {
     }
     let source = format!("{PYTHON}def remove(replica, element): pass\n");
     let folder = adapter_project("variants", "a.py", &source.replace("BUG", "return"));
-    let said = run_line(&folder, "fuzz --library a.py --seed 1 --runs 1000 --jobs 1")
+    let output = run_line(&folder, "fuzz --library a.py --seed 1 --runs 1000 --jobs 1")
         .expect(1, &["variants"]);
-    follow(&folder, &said, "replay ").expect(1, &["must be present", "must be absent"]);
+    follow(&folder, &output, "replay ").expect(1, &["must be present", "must be absent"]);
     run_line(
         &folder,
         "replay --library a.py --shrink sibcheck-results/a-seed-1/variant-1.json",

@@ -4,7 +4,7 @@
 
 use std::{fs, process::Command};
 
-use crate::support::{Said, empty_folder, have, path, run_line, with_few_replicas};
+use crate::support::{CommandOutput, empty_folder, have, path, run_line, with_few_replicas};
 
 const CLOCK: &str = r#"
 model, edition = "clock", 2
@@ -29,7 +29,7 @@ fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
             let mut test = Command::new("python3");
             test.arg("sibcheck-results/a-seed-1/repro.py")
                 .env("PATH", path());
-            Said::by(test.current_dir(&folder)).expect(1, &["AssertionError"]);
+            CommandOutput::capture(test.current_dir(&folder)).expect(1, &["AssertionError"]);
         }
     }
 }

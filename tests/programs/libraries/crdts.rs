@@ -6,7 +6,7 @@ use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 
 use crate::{
     libraries::adapters::{adapter_project, follow},
-    support::{Said, have, run_line, sibcheck, with_few_replicas},
+    support::{CommandOutput, have, run_line, sibcheck, with_few_replicas},
 };
 
 const LIST: &str = r#"
@@ -43,14 +43,14 @@ const BAG: &str = r#"const bag = { model: "opaque", edition: 2, operations: ["ad
 fn check_each(file: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
     for (lines, code, words) in rows.iter().filter(|_| have("python3") && have("node")) {
         let folder = adapter_project(file, file, &format!("{adapter}{lines}\n"));
-        let said = run_line(
+        let output = run_line(
             &folder,
             &format!("check --library {file} --seed 1 --runs 60 --jobs 1"),
         )
         .expect(*code, &[words]);
         if *code == 1 {
             fs::remove_file(folder.join(file)).unwrap();
-            follow(&folder, &said, "test ").expect(1, &["AssertionError"]);
+            follow(&folder, &output, "test ").expect(1, &["AssertionError"]);
         }
     }
 }
@@ -342,7 +342,7 @@ fn the_projects_environment_is_used() {
     fs::write(folder.join(".venv/pyvenv.cfg"), "").unwrap();
     fs::write(&python, "").unwrap();
     fs::set_permissions(&python, fs::Permissions::from_mode(0o755)).unwrap();
-    Said::by(
+    CommandOutput::capture(
         sibcheck(&folder, &["check", "--library", "a.py"])
             .env_remove("VIRTUAL_ENV")
             .env_remove("SIBCHECK_PYTHON"),
@@ -363,7 +363,7 @@ fn no_process_of_an_adapter_is_left() {
         let folder = adapter_project("orphans", "a.py", &format!("{MAP}{starts}{end}"));
         run_line(&folder, "check --library a.py --runs 3 --jobs 1");
         assert!(folder.join("lock").exists());
-        Said::by(
+        CommandOutput::capture(
             Command::new("flock")
                 .args(["-w", "30", "lock", "true"])
                 .current_dir(&folder),

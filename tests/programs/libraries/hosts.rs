@@ -32,9 +32,9 @@ fn one_store_gets_the_same_results_on_every_host() {
             let adapter = source(&format!("tests/fixtures/adapters/{file}"));
             let folder = project("same", &[(file, &adapter), ("sibcheck.toml", &profile)]);
             let line = "check --seed 1 --runs 60 --jobs 1 --format json";
-            let said = run_line(&folder, line).expect(code, &[words]);
-            let report: Json = serde_json::from_str(&said.stdout).unwrap();
-            assert!(report["statistics"].is_object(), "{said:?}");
+            let output = run_line(&folder, line).expect(code, &[words]);
+            let report: Json = serde_json::from_str(&output.stdout).unwrap();
+            assert!(report["statistics"].is_object(), "{output:?}");
             let script = crate::support::results_in(folder.join("sibcheck-results"))
                 .into_iter()
                 .flatten()

@@ -4,7 +4,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use crate::support::{Said, have, path, project, run_line, sibcheck};
+use crate::support::{CommandOutput, have, path, project, run_line, sibcheck};
 
 const SET: &str = r#"
 model, edition, max_replicas = "set", 2, 3
@@ -13,15 +13,15 @@ def add(r, item): r.add(item); return item
 apply, read = add, list
 "#;
 
-fn check_adapter(folder: &Path, adapter: &str) -> Said {
+fn check_adapter(folder: &Path, adapter: &str) -> CommandOutput {
     run_line(
         folder,
         &format!("check --library {adapter} --seed 1 --runs 30 --jobs 1"),
     )
 }
 
-fn tool(folder: &Path, program: &str, arguments: &[&str]) -> Said {
-    Said::by(
+fn tool(folder: &Path, program: &str, arguments: &[&str]) -> CommandOutput {
+    CommandOutput::capture(
         Command::new(program)
             .args(arguments)
             .env("PATH", path())
@@ -213,7 +213,8 @@ fn the_active_conda_environment_and_the_path_of_a_test_are_used() {
         .env("CONDA_PREFIX", folder.join("conda"))
         .env("CONDA_DEFAULT_ENV", "conda")
         .env_remove("VIRTUAL_ENV");
-    Said::by(command.env("SIBCHECK_PYTHONPATH", folder.join("lib"))).expect(0, &["VALID"]);
+    CommandOutput::capture(command.env("SIBCHECK_PYTHONPATH", folder.join("lib")))
+        .expect(0, &["VALID"]);
 }
 
 #[test]

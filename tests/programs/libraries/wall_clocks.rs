@@ -79,8 +79,9 @@ fn check_ties(name: &str, languages: usize, seeds: u64) {
             let folder = adapter_project(name, file, &source.replace("TIE", right));
             run_line(&folder, &check).expect(0, &["local effects (unless local_effect = true)"]);
             let folder = adapter_project(name, file, &source.replace("TIE", wrong));
-            let said = run_line(&folder, &check).expect(1, &["Convergence", "show the same time"]);
-            follow(&folder, &said, "replay ").expect(1, &[]);
+            let output =
+                run_line(&folder, &check).expect(1, &["Convergence", "show the same time"]);
+            follow(&folder, &output, "replay ").expect(1, &[]);
         }
     }
 }

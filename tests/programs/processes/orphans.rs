@@ -170,8 +170,8 @@ fn left_over(end: End, time: &str, seed: u64) -> Vec<String> {
         while !is_there(&folder, &token, end) {
             let gone = harness.try_wait().unwrap();
             if gone.is_some() {
-                let said = fs::read_to_string(folder.join("said")).unwrap_or_default();
-                panic!("{end:?}: it ended by itself: {gone:?}\n{said}");
+                let output = fs::read_to_string(folder.join("said")).unwrap_or_default();
+                panic!("{end:?}: it ended by itself: {gone:?}\n{output}");
             }
             assert!(
                 began.elapsed() < Duration::from_mins(1),

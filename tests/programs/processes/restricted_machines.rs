@@ -5,7 +5,7 @@
 
 use std::process::Command;
 
-use crate::support::{Said, empty_folder, have, path};
+use crate::support::{CommandOutput, empty_folder, have, path};
 
 const GOSSIP: &str =
     r#"--bin "python3 '$ROOT/tests/fixtures/nodes/gossip_store.py' --gossip 0.25" --dialect vc"#;
@@ -13,7 +13,7 @@ const BROADCAST: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/broadcast
 const ECHO: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#;
 const CONTAINER: &str = r#"python3 "$ROOT/tests/fixtures/container.py""#;
 
-fn check_under(test: &str, prefix: &str, options: &str) -> Said {
+fn check_under(test: &str, prefix: &str, options: &str) -> CommandOutput {
     let line = format!(
         r#"{prefix} "$0" check {options} --nodes 3 --seed 1 --runs 1 --ops 20 --faults none --leave-out all --verbose"#
     );
@@ -22,7 +22,7 @@ fn check_under(test: &str, prefix: &str, options: &str) -> Said {
         .args(["-c", &line, env!("CARGO_BIN_EXE_sibcheck")])
         .env("PATH", path())
         .env("ROOT", env!("CARGO_MANIFEST_DIR"));
-    Said::by(shell.current_dir(empty_folder(test)))
+    CommandOutput::capture(shell.current_dir(empty_folder(test)))
 }
 
 #[test]
@@ -58,7 +58,8 @@ fn every_format_warns_of_random_addresses() {
                 "--format",
                 format,
             ]);
-        Said::by(replay.env("PATH", path()).current_dir(root)).expect(1, &["personality(0x40000)"]);
+        CommandOutput::capture(replay.env("PATH", path()).current_dir(root))
+            .expect(1, &["personality(0x40000)"]);
     }
 }
 

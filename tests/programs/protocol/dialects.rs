@@ -10,9 +10,11 @@ use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, ROOT, SHRINK_FULLY, Said, TEST_NODES, of_each, run_args, search};
+use crate::support::{
+    self, CommandOutput, ROOT, SHRINK_FULLY, TEST_NODES, of_each, run_args, search,
+};
 
-impl Said {
+impl CommandOutput {
     /// The part of the report that lists the tested invariants.
     fn tests_made(&self) -> &str {
         let tests = self.stdout.split_once("checks by invariant").unwrap().1;
@@ -40,12 +42,12 @@ impl Place {
         Self(support::empty_folder(&format!("dialects-{name}")))
     }
 
-    fn sibcheck(&self, arguments: &[&str]) -> Said {
+    fn sibcheck(&self, arguments: &[&str]) -> CommandOutput {
         run_args(&self.0, arguments)
     }
 
     /// Checks a program with plain keys and values, unless the flags say otherwise.
-    fn check(&self, bin: &str, flags: &[&str]) -> Said {
+    fn check(&self, bin: &str, flags: &[&str]) -> CommandOutput {
         let mut check = vec!["check", "--bin", bin, "--seed", "1", "--verbose"];
         if !flags.contains(&"--leave-out") {
             check.extend(["--leave-out", "all"]);
@@ -79,7 +81,7 @@ fn a_correct_kv_store_holds_and_its_dialect_is_found_out() {
         return;
     };
     let place = Place::new("kv");
-    let said = place.check(&bin, &["--runs", "3", "--nodes", "1"]).expect(
+    let output = place.check(&bin, &["--runs", "3", "--nodes", "1"]).expect(
         0,
         &[
             "VALID (claim linearizable)",
@@ -88,13 +90,13 @@ fn a_correct_kv_store_holds_and_its_dialect_is_found_out() {
             "clock identity",
         ],
     );
-    let tests = said.tests_made();
+    let tests = output.tests_made();
     assert!(!tests.contains("clock precision"), "{tests}");
     // Lost requests leave writes with an unknown outcome, after which their clients continue.
     let lossy = ["--runs", "5", "--faults", "client-loss"];
-    let said = place.check(&bin, &lossy).expect(0, &["VALID"]);
+    let output = place.check(&bin, &lossy).expect(0, &["VALID"]);
     let unknown = "writes with an unknown outcome";
-    assert_ne!(said.times(unknown), 0, "{}", said.stdout);
+    assert_ne!(output.times(unknown), 0, "{}", output.stdout);
 }
 
 #[test]
@@ -103,8 +105,8 @@ fn a_read_of_no_such_key_tells_the_dialect_and_that_there_is_nothing() {
         return;
     };
     let place = Place::new("kv-none");
-    let said = place.check(&bin, &["--runs", "1", "--save-first"]);
-    said.expect(0, &["VALID", "(dialect kv)"]);
+    let output = place.check(&bin, &["--runs", "1", "--save-first"]);
+    output.expect(0, &["VALID", "(dialect kv)"]);
     let operations = place.operations();
     let empty = |line: &&String| line.contains("\"read\":{\"siblings\":[]");
     assert!(operations.iter().filter(empty).count() > 0);
@@ -189,11 +191,16 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
         "3",
         "--save-first",
     ];
-    let said = place
+    let output = place
         .check(&bin, &several)
         .expect(0, &["VALID (claim eventual)"]);
-    assert_ne!(said.times("reads of two siblings"), 0, "{}", said.stdout);
-    assert!(!said.stdout.contains("siblings: on one node"));
+    assert_ne!(
+        output.times("reads of two siblings"),
+        0,
+        "{}",
+        output.stdout
+    );
+    assert!(!output.stdout.contains("siblings: on one node"));
     let saved = place
         .0
         .join("sibcheck-results/program-seed-1/history.jsonl");
@@ -308,7 +315,7 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
             "--all-faults-at-once",
             "--save-first",
         ];
-        let said = place.check(&bin, &flags).expect(
+        let output = place.check(&bin, &flags).expect(
             0,
             &[
                 "VALID",
@@ -316,7 +323,7 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
                 "opaque contexts cannot be",
             ],
         );
-        let tests = said.tests_made();
+        let tests = output.tests_made();
         // Dots can still be read.
         assert_eq!(tests.contains("clock"), dialect == "dvv", "{tests}");
         assert!(!tests.contains("context covers"), "{tests}");
@@ -339,7 +346,7 @@ fn a_made_up_dialect_with_deletes_is_checked_and_its_plan_replayed_without_the_f
     let dialect = ["--dialect", "basket.toml"];
     // Enough runs for clients of every habit.
     let enough = [&dialect[..], &["--runs", "8"]].concat();
-    let said = place.check(&good, &enough).expect(
+    let output = place.check(&good, &enough).expect(
         0,
         &[
             "(dialect basket)",
@@ -347,7 +354,7 @@ fn a_made_up_dialect_with_deletes_is_checked_and_its_plan_replayed_without_the_f
             "linearizability of keys with deletes",
         ],
     );
-    assert_ne!(said.times("deletes"), 0, "{}", said.stdout);
+    assert_ne!(output.times("deletes"), 0, "{}", output.stdout);
     let json = place.check(
         &good,
         &[&dialect[..], &["--runs", "1", "--format", "json"]].concat(),
@@ -387,10 +394,19 @@ fn tombstones_are_shown_where_the_file_says_so() {
             "type = \"empty\", mark = \"${value}\",",
         );
     fs::write(place.0.join("shown.toml"), &shown).unwrap();
-    let said = place.check(&bin, &["--dialect", "shown.toml", "--runs", "10"]);
-    let said = said.expect(0, &["10 of 10: 10 valid;"]);
-    assert!(!said.stdout.contains("linearizability of keys with deletes"));
-    assert_ne!(said.times("writes over a tombstone"), 0, "{}", said.stdout);
+    let output = place.check(&bin, &["--dialect", "shown.toml", "--runs", "10"]);
+    let output = output.expect(0, &["10 of 10: 10 valid;"]);
+    assert!(
+        !output
+            .stdout
+            .contains("linearizability of keys with deletes")
+    );
+    assert_ne!(
+        output.times("writes over a tombstone"),
+        0,
+        "{}",
+        output.stdout
+    );
     // Not every plan has deletes.
     let with_deletes = (1..9).find(|seed| {
         let seed = seed.to_string();
@@ -407,8 +423,8 @@ fn tombstones_are_shown_where_the_file_says_so() {
     let hidden = shown.replace("mark = \"${value}\", ", "");
     assert_ne!(hidden, shown);
     fs::write(place.0.join("hidden.toml"), hidden).unwrap();
-    let said = place.check(&bin, &["--dialect", "hidden.toml", "--runs", "8"]);
-    said.expect(0, &["linearizability of keys with deletes"]);
+    let output = place.check(&bin, &["--dialect", "hidden.toml", "--runs", "8"]);
+    output.expect(0, &["linearizability of keys with deletes"]);
 }
 
 #[test]
@@ -438,11 +454,11 @@ fn tombstones_may_be_removed_where_the_file_says_so() {
         "--nodes",
         "1",
     ];
-    let said = |dialect| place.check(&bin, &[&["--dialect", dialect], &runs[..]].concat());
+    let output = |dialect| place.check(&bin, &[&["--dialect", dialect], &runs[..]].concat());
     // If the dialect says that all tombstones are shown, a removed one looks like a lost update.
-    said("shown.toml").expect(1, &["no lost update"]);
-    let said = said("reaped.toml").expect(0, &["linearizability of keys with deletes"]);
-    assert_ne!(said.times("deletes"), 0, "{}", said.stdout);
+    output("shown.toml").expect(1, &["no lost update"]);
+    let output = output("reaped.toml").expect(0, &["linearizability of keys with deletes"]);
+    assert_ne!(output.times("deletes"), 0, "{}", output.stdout);
 }
 
 #[test]

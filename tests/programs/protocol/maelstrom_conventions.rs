@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 use serde_json::Value as Json;
 use sibcheck_simulator::plans::{SeededChoices, Shape, generate};
 
-use crate::support::{Said, empty_folder, have, of_each, run_args, search};
+use crate::support::{CommandOutput, empty_folder, have, of_each, run_args, search};
 
 const NODE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -16,7 +16,7 @@ const NODE: &str = concat!(
 );
 
 /// Runs a command line in which `NODE` stands for the program with these traits.
-fn run_with_traits(folder: &Path, line: &str, traits: &str) -> Said {
+fn run_with_traits(folder: &Path, line: &str, traits: &str) -> CommandOutput {
     let bin = format!("python3 {NODE} {traits}");
     let words = line.split_whitespace();
     let words: Vec<&str> = words
@@ -26,7 +26,7 @@ fn run_with_traits(folder: &Path, line: &str, traits: &str) -> Said {
 }
 
 /// Checks the program with these traits, with few and small runs unless the options say otherwise.
-fn check_with_traits(traits: &str, options: &str) -> Said {
+fn check_with_traits(traits: &str, options: &str) -> CommandOutput {
     let name: String = [traits, options]
         .concat()
         .chars()
@@ -47,8 +47,8 @@ fn check_with_traits(traits: &str, options: &str) -> Said {
     run_with_traits(&empty_folder(&format!("conventions-{name}")), &line, traits)
 }
 
-fn first_store(said: &Said) -> Json {
-    serde_json::from_str::<Json>(&said.stdout).unwrap()["stores"][0].take()
+fn first_store(output: &CommandOutput) -> Json {
+    serde_json::from_str::<Json>(&output.stdout).unwrap()["stores"][0].take()
 }
 
 /// Checks each program with its options, and expects an exit code and some words.
@@ -99,8 +99,8 @@ fn levels_without_messages_to_act_on_get_one_run() {
         return;
     }
     let line = "check --bin NODE --dialect unique-ids --seed 1 --ops 10 --format json";
-    let said = run_with_traits(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
-    let rungs = first_store(&said)["program"]["rungs"].take();
+    let output = run_with_traits(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
+    let rungs = first_store(&output)["program"]["rungs"].take();
     let planned = [0, 1, 2].map(|level| rungs[level]["planned"].as_u64());
     assert!(
         matches!(planned, [Some(8..), Some(1), Some(1)]),
@@ -111,9 +111,9 @@ fn levels_without_messages_to_act_on_get_one_run() {
 #[test]
 fn a_refusal_of_every_unknown_request_is_no_further_dialect() {
     if have("python3") {
-        let said = check_with_traits("ids unavailable", "--faults none")
+        let output = check_with_traits("ids unavailable", "--faults none")
             .expect(0, &["dialect unique-ids"]);
-        assert!(!said.stdout.contains("lin-kv"), "{}", said.stdout);
+        assert!(!output.stdout.contains("lin-kv"), "{}", output.stdout);
     }
 }
 
@@ -498,9 +498,9 @@ fn maelstroms_line_is_translated_and_its_figures_are_reported() {
         "ok-fraction 1.000",
         "on 3 nodes",
     ];
-    let said = run_with_traits(&folder, &line, "").expect(0, &logged);
-    assert!(!said.stderr.contains(r#""event":"sent""#));
-    let equivalent = said
+    let output = run_with_traits(&folder, &line, "").expect(0, &logged);
+    assert!(!output.stderr.contains(r#""event":"sent""#));
+    let equivalent = output
         .stdout
         .lines()
         .next()
@@ -524,7 +524,7 @@ fn maelstroms_line_is_translated_and_its_figures_are_reported() {
         .as_u64()
         .unwrap();
     assert!((80..=100).contains(&longest), "{store}");
-    said.expect(
+    output.expect(
         0,
         &[
             &format!("servers {servers:.2}"),

@@ -63,7 +63,7 @@ fn every_request_has_the_fields_of_its_description() {
         let log = folder.join("requests");
         let bin = format!("sh -c \"tee -a {} | {}\"", log.display(), node_for(name));
         let options = "--nodes 1 --faults none --time lockstep --leave-out all --jobs 1 --seed 4 --runs 2 --ops 100 --shrink-for 0s";
-        let said = run_line(
+        let output = run_line(
             &folder,
             &format!("check --bin '{bin}' --dialect {name} {options}"),
         );
@@ -112,7 +112,7 @@ fn every_request_has_the_fields_of_its_description() {
             assert!(fits, "{name}: {line}");
             requests += 1;
         }
-        assert!(requests >= 30, "{name}: {said:?}");
+        assert!(requests >= 30, "{name}: {output:?}");
     });
 }
 

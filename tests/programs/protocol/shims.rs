@@ -4,7 +4,7 @@
 
 use std::fs;
 
-use crate::support::{self, Said, have, of_each, root, run_args, sibcheck};
+use crate::support::{self, CommandOutput, have, of_each, root, run_args, sibcheck};
 
 #[test]
 fn the_shim_finds_what_its_store_loses() {
@@ -57,7 +57,7 @@ fn shims_conclude_nothing_from_a_body_that_is_not_json() {
         python
             .arg("-B")
             .arg(root().join("tests/fixtures/shim_bodies.py"));
-        Said::by(python.env("PATH", support::path())).expect(0, &[]);
+        CommandOutput::capture(python.env("PATH", support::path())).expect(0, &[]);
     }
 }
 
@@ -72,10 +72,10 @@ fn the_shim_answers_whatever_goes_wrong_in_it() {
     let bin = format!("python3 {} store.py", shim.display());
     let dialect = root().join("examples/dialects/shim.toml");
     let conform = ["conform", "--bin", &bin, "--dialect"];
-    let said = Said::by(sibcheck(&folder, &conform).arg(dialect));
+    let output = CommandOutput::capture(sibcheck(&folder, &conform).arg(dialect));
     let told = "got no definite response";
-    let said = said.expect(1, &[told, "JSONDecodeError"]);
-    assert!(!said.stdout.contains("node failed"), "{}", said.stdout);
+    let output = output.expect(1, &[told, "JSONDecodeError"]);
+    assert!(!output.stdout.contains("node failed"), "{}", output.stdout);
 }
 
 #[test]
@@ -96,8 +96,8 @@ fn the_shim_before_a_redis_shows_what_it_keeps() {
     of_each(&[(shim, 1), (&durable, 0)], |(bin, code)| {
         let results = support::empty_folder(&format!("shims-redis-{code}"));
         let check = [&["check", "--bin", bin], &dialect[..], &brief].concat();
-        let said = Said::by(sibcheck(root(), &check).arg(results));
+        let output = CommandOutput::capture(sibcheck(root(), &check).arg(results));
         let words = if *code == 1 { &told[..] } else { &[] };
-        said.expect(*code, words);
+        output.expect(*code, words);
     });
 }

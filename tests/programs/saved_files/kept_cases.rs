@@ -9,7 +9,7 @@ use std::{
     process::Command,
 };
 
-use crate::support::{ROOT, Said, empty_folder, have, path, root, run_line, search};
+use crate::support::{CommandOutput, ROOT, empty_folder, have, path, root, run_line, search};
 
 /// One broadcast, and a partition that lasts only for the message that passes it on.
 const NARROW: &str = r#"{
@@ -33,7 +33,7 @@ fn forwarding_project(name: &str) -> PathBuf {
     folder
 }
 
-fn run_in_mode(folder: &Path, command: &str, mode: &str) -> Said {
+fn run_in_mode(folder: &Path, command: &str, mode: &str) -> CommandOutput {
     run_line(folder, &format!("{command} --bin 'python3 node.py {mode}'"))
 }
 
@@ -47,8 +47,8 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
         .expect(0, &["fails in 3 of 3 replays"]);
     for delay in search::sample(3, ["1", "200", "4000"]) {
         run_in_mode(folder, "replay sibcheck-plans/lost.json", delay).expect(0, &[]);
-        let said = run_in_mode(folder, "replay", delay).expect(1, &["in variation", "ms longer"]);
-        let saved = said
+        let output = run_in_mode(folder, "replay", delay).expect(1, &["in variation", "ms longer"]);
+        let saved = output
             .stdout
             .split("saved in ")
             .nth(1)
@@ -147,7 +147,7 @@ fn cases_and_profiles_fall_back_without_a_tracer() {
         command
             .arg(root().join("tests/fixtures/container.py"))
             .args(["--without-ptrace", env!("CARGO_BIN_EXE_sibcheck")]);
-        Said::by(
+        CommandOutput::capture(
             command
                 .args(shell_words::split(line).unwrap())
                 .env("PATH", path())
@@ -177,12 +177,12 @@ fn a_first_finding_can_be_kept_and_a_pass_in_real_time_has_a_caveat() {
     let node = |name| format!("--bin 'python3 -B {ROOT}/examples/nodes/python/{name}.py'");
     // In real time, about one run in ten has no concurrent writes that show the bug.
     let options = "--dialect vc --seed 1 --runs 30 --ops 30 --leave-out all --time real";
-    let said = run_line(
+    let output = run_line(
         folder,
         &format!("check {} {options} --shrink-for 0s", node("vc_store_lossy")),
     );
-    let said = said.expect(1, &[]);
-    let keep = said
+    let output = output.expect(1, &[]);
+    let keep = output
         .stdout
         .lines()
         .find_map(|line| line.strip_prefix("  keep        sibcheck "));

@@ -4,13 +4,13 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{Said, empty_folder, have, replay_saved, sibcheck};
+use crate::support::{CommandOutput, empty_folder, have, replay_saved, sibcheck};
 
 /// Asserts that a plan fails on one program and passes on the other.
 fn assert_tells_apart(plan: &str, buggy: &str, correct: &str, invariant: &str) {
     replay_saved(plan, buggy).expect(1, &["violated: ", invariant]);
-    let said = replay_saved(plan, correct).expect(0, &[]);
-    assert!(!said.stdout.contains("other rules"), "{said:?}");
+    let output = replay_saved(plan, correct).expect(0, &[]);
+    assert!(!output.stdout.contains("other rules"), "{output:?}");
 }
 
 fn served(store: &str) -> String {
@@ -51,7 +51,8 @@ fn a_plan_of_version_2_was_saved_under_other_rules() {
         "--results",
     ];
     let mut command = sibcheck(env!("CARGO_MANIFEST_DIR").as_ref(), &replay);
-    Said::by(command.arg(empty_folder("saved-version-2"))).expect(0, &["saved under other rules"]);
+    CommandOutput::capture(command.arg(empty_folder("saved-version-2")))
+        .expect(0, &["saved under other rules"]);
 }
 
 #[test]

@@ -17,7 +17,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
 use crate::support::{
-    Said, empty_folder, have, of_each, path, run_line, search, sibcheck_as_given, with_few_replicas,
+    CommandOutput, empty_folder, have, of_each, path, run_line, search, sibcheck_as_given,
+    with_few_replicas,
 };
 
 /// A clock that keeps ten entries, unless it is fixed.
@@ -148,8 +149,8 @@ fn report(folder: &Path, line: &str, code: i32) -> Json {
     } else {
         "--format json"
     };
-    let said = run_line(folder, &format!("{line} {format}")).expect(code, &[]);
-    let mut report: Json = serde_json::from_str(&said.stdout).unwrap();
+    let output = run_line(folder, &format!("{line} {format}")).expect(code, &[]);
+    let mut report: Json = serde_json::from_str(&output.stdout).unwrap();
     report.as_object_mut().unwrap().remove("threads");
     for work in report
         .get_mut("work")
@@ -256,7 +257,8 @@ fn an_interrupted_check_is_not_valid() {
         let announcement = lines.find(|line| line.as_ref().unwrap().starts_with("checking"));
         assert!(announcement.unwrap().unwrap().contains("100,000,000"));
         kill_process(Pid::from_child(&child), Signal::INT).unwrap();
-        Said::of(child.wait_with_output().unwrap()).expect(130, &["UNKNOWN", "interrupted"]);
+        CommandOutput::new(child.wait_with_output().unwrap())
+            .expect(130, &["UNKNOWN", "interrupted"]);
     });
 }
 
@@ -266,9 +268,9 @@ fn the_first_of_both_limits_counts() {
         touch(folder, "fixed");
         let line = format!("check {} --seed 1", subject.correct);
         run_line(folder, &format!("{line} --runs 21 --for 1h")).expect(0, &["--runs 21"]);
-        let said = run_line(folder, &format!("{line} --runs 100000000 --for 1ms"));
+        let output = run_line(folder, &format!("{line} --runs 100000000 --for 1ms"));
         // Plans always get the runs that a verdict needs.
-        said.expect(if subject.name == "library" { 3 } else { 0 }, &[]);
+        output.expect(if subject.name == "library" { 3 } else { 0 }, &[]);
     });
 }
 
@@ -285,7 +287,7 @@ fn a_finding_is_reported_if_it_cannot_be_saved() {
             .args(["-c", &line, env!("CARGO_BIN_EXE_sibcheck")])
             .env("PATH", path())
             .current_dir(folder);
-        Said::by(&mut command).expect(1, &["VIOLATED", "File too large"]);
+        CommandOutput::capture(&mut command).expect(1, &["VIOLATED", "File too large"]);
     });
 }
 
@@ -334,8 +336,8 @@ fn kept_failures_run_first_in_every_format() {
             merged(folder, &format!("check {line}"), 1)["kept"][0]["state"],
             "violated"
         );
-        let said = run_line(folder, &format!("check {line} --no-kept"));
-        assert!(!said.stdout.contains("regression.json"), "{said:?}");
+        let output = run_line(folder, &format!("check {line} --no-kept"));
+        assert!(!output.stdout.contains("regression.json"), "{output:?}");
 
         run_line(
             folder,
@@ -532,13 +534,13 @@ fn one_profile_serves_all_subjects_from_a_subfolder() {
     fs::write(root.join("sibcheck.toml"), profile).unwrap();
     let found = report(folder, "check --shrink-for 0s", 1);
     assert_eq!(found["seed"], 7);
-    let said = run_line(folder, "check --shrink-for 0s");
-    let test = said
+    let output = run_line(folder, "check --shrink-for 0s");
+    let test = output
         .stdout
         .lines()
         .find_map(|line| line.trim().strip_prefix("test "))
         .unwrap();
-    Said::by(
+    CommandOutput::capture(
         Command::new("sh")
             .args(["-c", test])
             .env("PATH", path())

@@ -8,14 +8,14 @@ use std::{
 };
 
 use crate::support::{
-    ROOT, Said, TEST_NODES, empty_folder, have, of_each, run_args, search, sibcheck,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, run_args, search, sibcheck,
 };
 
 /// What the probes would find out about the served Raft store.
 const RAFT: &str = "--leave-out all --time virtual --period 20ms --recovery 340ms";
 
-fn fuzz(name: &str, bin: &str, options: &str) -> Said {
-    Said::by(&mut fuzz_command(name, bin, options))
+fn fuzz(name: &str, bin: &str, options: &str) -> CommandOutput {
+    CommandOutput::capture(&mut fuzz_command(name, bin, options))
 }
 
 fn fuzz_command(name: &str, bin: &str, options: &str) -> Command {
@@ -106,17 +106,17 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     of_each(
         &[("dotted", false), ("dynamo", true)],
         |(store, expected)| {
-            let said = fuzz(store, &served(store), "--runs 12 --ops 30 --leave-out all");
-            assert!(said.stderr.contains("dialect dvv-full"), "{said:?}");
+            let output = fuzz(store, &served(store), "--runs 12 --ops 30 --leave-out all");
+            assert!(output.stderr.contains("dialect dvv-full"), "{output:?}");
             for inferred in [
                 "fault leave",
                 "fault disk-loss",
                 "claim quorum",
                 "dvv-full-r1-w3",
             ] {
-                assert_eq!(said.stderr.contains(inferred), *expected, "{said:?}");
+                assert_eq!(output.stderr.contains(inferred), *expected, "{output:?}");
             }
-            assert_eq!(said.code, Some(0), "{said:?}");
+            assert_eq!(output.code, Some(0), "{output:?}");
         },
     );
 }
@@ -142,13 +142,16 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
 #[test]
 #[ignore = "long; quick: black_box::what_raft_offers_is_announced"]
 fn two_phase_commit_is_searched_where_nodes_offer_it() {
-    let said = fuzz(
+    let output = fuzz(
         "two-phase",
         &served("raft"),
         &format!("--runs 1 --ops 40 --faults none {RAFT}"),
     );
-    assert!(said.stderr.contains("dialect store-2pc-occ"), "{said:?}");
-    assert_eq!(said.code, Some(0), "{said:?}");
+    assert!(
+        output.stderr.contains("dialect store-2pc-occ"),
+        "{output:?}"
+    );
+    assert_eq!(output.code, Some(0), "{output:?}");
 }
 
 #[test]
@@ -179,13 +182,13 @@ fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
 fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py no-sync");
-        let said = fuzz("no-sync", &node, "--runs 1 --ops 10 --leave-out all");
+        let output = fuzz("no-sync", &node, "--runs 1 --ops 10 --leave-out all");
         assert!(
-            said.stderr.contains("inferred the fault power-loss"),
-            "{said:?}"
+            output.stderr.contains("inferred the fault power-loss"),
+            "{output:?}"
         );
         for absent in ["retries", "+delete", "+join", "disk-loss"] {
-            assert!(!said.stderr.contains(absent), "{said:?}");
+            assert!(!output.stderr.contains(absent), "{output:?}");
         }
     }
 }
@@ -252,7 +255,7 @@ fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
 #[test]
 fn a_store_in_memory_is_not_accused_of_forgetting() {
     if have("python3") {
-        let said = fuzz(
+        let output = fuzz(
             "memory",
             &format!("python3 {ROOT}/examples/nodes/python/lww_kv.py"),
             search::quick_or_full(
@@ -260,8 +263,8 @@ fn a_store_in_memory_is_not_accused_of_forgetting() {
                 "--runs 12 --ops 100 --claim eventual",
             ),
         );
-        assert!(!said.stderr.contains("fault crash"), "{said:?}");
-        said.expect(0, &["VALID"]);
+        assert!(!output.stderr.contains("fault crash"), "{output:?}");
+        output.expect(0, &["VALID"]);
     }
 }
 

@@ -10,10 +10,10 @@ use sibcheck_driver::{
 use sibcheck_simulator::plans::Shape;
 
 use crate::support::{
-    Said, TEST_NODES, empty_folder, have, python, run_line, search, storage_project,
+    CommandOutput, TEST_NODES, empty_folder, have, python, run_line, search, storage_project,
 };
 
-fn run_once(command: &str, node: &str, options: &str) -> Said {
+fn run_once(command: &str, node: &str, options: &str) -> CommandOutput {
     let folder = empty_folder(&format!("directed-{}", node.replace(' ', "-")));
     run_line(
         &folder,

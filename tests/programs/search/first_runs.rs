@@ -17,7 +17,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use crate::support::{Said, have, run_line, run_script, shell, storage_project};
+use crate::support::{CommandOutput, have, run_line, run_script, shell, storage_project};
 
 fn first_runs_project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("first-runs-{name}")))?;
@@ -29,7 +29,7 @@ fn first_runs_project(name: &str) -> Option<PathBuf> {
     Some(folder)
 }
 
-fn check_class(folder: &Path, node: &str, options: &str) -> Said {
+fn check_class(folder: &Path, node: &str, options: &str) -> CommandOutput {
     run_line(
         folder,
         &format!("check --bin 'python3 -S node.py {node}' --shrink-for 0s {options}"),
@@ -64,11 +64,11 @@ fn a_broken_broadcast_is_reached_before_other_dialects_and_probes() {
     let Some(folder) = first_runs_project("order") else {
         return;
     };
-    let said = check_class(&folder, "Workloads", "--seed 1 --jobs 1").expect(
+    let output = check_class(&folder, "Workloads", "--seed 1 --jobs 1").expect(
         1,
         &["small runs", "30 operations", "not tested other dialects"],
     );
-    assert!(!said.stderr.contains("dialect echo"), "{said:?}");
+    assert!(!output.stderr.contains("dialect echo"), "{output:?}");
     let starts = fs::read(folder.join("starts")).unwrap().len();
     assert!(starts <= 20, "{starts}");
 }
@@ -102,7 +102,7 @@ fn the_command_of_a_small_failure_repeats_it_with_a_profile() {
         "init --bin 'python3 -S node.py Workloads' --dialect broadcast --nodes 2",
     )
     .expect(0, &[]);
-    let said = run_line(
+    let output = run_line(
         &folder,
         "check --ops 600 --seed 1 --shrink-for 0s --format json",
     )
@@ -111,12 +111,12 @@ fn the_command_of_a_small_failure_repeats_it_with_a_profile() {
         || fs::read(folder.join("sibcheck-results/program-seed-1/history.jsonl")).unwrap();
     let first = history();
     fs::remove_dir_all(folder.join("sibcheck-results")).unwrap();
-    let report: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
+    let report: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
     let command = format!("{} --shrink-for 0s", report["command"].as_str().unwrap());
-    let said = run_script(&folder, &command).expect(1, &["30 operations"]);
+    let output = run_script(&folder, &command).expect(1, &["30 operations"]);
     assert!(
-        !said.stderr.contains("small run") && history() == first,
-        "{said:?}"
+        !output.stderr.contains("small run") && history() == first,
+        "{output:?}"
     );
 }
 
@@ -161,16 +161,16 @@ fn only_a_check_that_time_has_ended_says_how_to_search_for_longer() {
         ("--for 1ms --verbose", true),
         ("--runs 1", false),
     ] {
-        let said = check_class(
+        let output = check_class(
             &folder,
             "Workloads",
             &format!("--seed 1 --dialect echo {options}"),
         )
         .expect(0, &[]);
         assert_eq!(
-            said.stdout.contains("to search for longer"),
+            output.stdout.contains("to search for longer"),
             says_it,
-            "{said:?}"
+            "{output:?}"
         );
     }
 }
@@ -182,8 +182,11 @@ fn a_dialect_with_a_claim_is_not_listed_as_unchecked() {
     };
     let script = "sibcheck check --bin 'sibcheck node --store raft' --dialect transactions --claim serializable \
         --nodes 1 --seed 1 --runs 1 --ops 20 --faults none --verbose";
-    let said = run_script(&folder, script).expect(0, &["VALID"]);
-    assert!(!said.unwrapped().contains("not tested dialect"), "{said:?}");
+    let output = run_script(&folder, script).expect(0, &["VALID"]);
+    assert!(
+        !output.unwrapped().contains("not tested dialect"),
+        "{output:?}"
+    );
 }
 
 #[test]
@@ -208,8 +211,8 @@ fn a_death_in_a_probe_is_reported_with_its_request_and_its_log() {
         0,
         &["died while sibcheck was finding out", "FileExistsError"],
     );
-    let said = check_class(&folder, "Workloads", "--seed 1 --nodes 1 --runs 1").expect(0, &[]);
-    assert!(!said.stderr.contains("died"), "{said:?}");
+    let output = check_class(&folder, "Workloads", "--seed 1 --nodes 1 --runs 1").expect(0, &[]);
+    assert!(!output.stderr.contains("died"), "{output:?}");
 }
 
 #[test]

@@ -4,7 +4,7 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{Said, compiled, empty_folder, have, run_line, search};
+use crate::support::{CommandOutput, compiled, empty_folder, have, run_line, search};
 
 use sibcheck_simulator::plans::Plan;
 
@@ -31,7 +31,7 @@ fn node(compiler: &str, folder: &Path) -> Option<String> {
     }
 }
 
-fn check_ids(folder: &Path, bin: &str, options: &str) -> Said {
+fn check_ids(folder: &Path, bin: &str, options: &str) -> CommandOutput {
     let _ = fs::remove_dir_all(folder.join("sibcheck-results"));
     run_line(
         folder,

@@ -8,7 +8,7 @@ use std::{fs, path::Path, process::Command};
 use serde_json::Value as Json;
 
 use crate::support::{
-    self, SHRINK_FULLY, Said, TEST_NODES, compiled, empty_folder, have, run_args, search,
+    self, CommandOutput, SHRINK_FULLY, TEST_NODES, compiled, empty_folder, have, run_args, search,
 };
 
 /// The command that checks a `vc` program with seed 1 and plain keys and values.
@@ -23,13 +23,13 @@ fn check_from(seed: u64, folder: &Path, bin: &str, nodes: &str, flags: &[&str]) 
 }
 
 /// Checks the gossip store with these options.
-fn check_gossip(folder: &Path, options: &str, flags: &[&str]) -> Said {
+fn check_gossip(folder: &Path, options: &str, flags: &[&str]) -> CommandOutput {
     let bin = format!("python3 {TEST_NODES}/gossip_store.py {options}");
-    Said::by(&mut check_command(folder, &bin, "3", flags))
+    CommandOutput::capture(&mut check_command(folder, &bin, "3", flags))
 }
 
-fn program(said: &Said) -> Json {
-    let report: Json = serde_json::from_str(&said.stdout).unwrap();
+fn program(output: &CommandOutput) -> Json {
+    let report: Json = serde_json::from_str(&output.stdout).unwrap();
     report["stores"][0]["program"].clone()
 }
 
@@ -47,16 +47,16 @@ fn a_program_is_run_in_virtual_time_with_the_period_of_its_timers() {
         ("--gossip 5", "virtual", Json::from(5_000_000_000_u64)),
         ("", "virtual", Json::Null),
     ] {
-        let said = check_gossip(&folder, options, &brief);
-        assert_eq!(said.code, Some(0), "{said:?}");
-        let program = program(&said);
+        let output = check_gossip(&folder, options, &brief);
+        assert_eq!(output.code, Some(0), "{output:?}");
+        let program = program(&output);
         assert_eq!(program["time"], time, "{options}");
         assert_eq!(program["period_ns"], period, "{options}");
         assert_eq!(program["agrees_first"], false, "{options}");
     }
     let asked = [&brief[..], &["--time", "lockstep"]].concat();
-    let said = check_gossip(&folder, "--gossip 0.25", &asked);
-    assert_eq!(program(&said)["time"], "lockstep");
+    let output = check_gossip(&folder, "--gossip 0.25", &asked);
+    assert_eq!(program(&output)["time"], "lockstep");
 }
 
 #[test]
@@ -66,10 +66,10 @@ fn a_declined_period_is_in_the_command_that_repeats_a_check_in_real_time() {
     }
     let flags = "--time real --period none --runs 1 --faults none --ops 9 --format json";
     let flags: Vec<_> = flags.split(' ').collect();
-    let said = check_gossip(&empty_folder("time-declined"), "", &flags);
-    let report: Json = serde_json::from_str(&said.stdout).unwrap();
+    let output = check_gossip(&empty_folder("time-declined"), "", &flags);
+    let report: Json = serde_json::from_str(&output.stdout).unwrap();
     let command = report["command"].as_str().unwrap();
-    assert!(command.contains(" --period none"), "{said:?}");
+    assert!(command.contains(" --period none"), "{output:?}");
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn timers_fire_on_time_while_messages_are_lost() {
             .chain(flags.split(' '))
             .collect();
         let mut check = support::sibcheck(&empty_folder("time-punctual"), &words);
-        Said::by(&mut check).expect(0, &["VALID"]);
+        CommandOutput::capture(&mut check).expect(0, &["VALID"]);
     }
 }
 
@@ -104,11 +104,11 @@ fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
         "--format",
         "json",
     ];
-    let said = run_args(&folder, &[&check[..], &runs].concat());
-    let report: Json = serde_json::from_str(&said.stdout).unwrap();
+    let output = run_args(&folder, &[&check[..], &runs].concat());
+    let report: Json = serde_json::from_str(&output.stdout).unwrap();
     let store = &report["stores"][0];
-    assert_eq!(store["program"]["agrees_first"], true, "{said:?}");
-    assert_eq!(store["runs"]["valid"], 2, "{said:?}");
+    assert_eq!(store["program"]["agrees_first"], true, "{output:?}");
+    assert_eq!(store["runs"]["valid"], 2, "{output:?}");
 }
 
 #[test]
@@ -203,12 +203,12 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                     "--period",
                     "300ms",
                 ];
-                let said = Said::by(&mut check_command(&folder, &bin, "3", &flags));
-                assert_eq!(said.code, Some(0), "{said:?}");
+                let output = CommandOutput::capture(&mut check_command(&folder, &bin, "3", &flags));
+                assert_eq!(output.code, Some(0), "{output:?}");
                 assert_eq!(
-                    said.stdout.contains("Node.js's"),
+                    output.stdout.contains("Node.js's"),
                     has_random_addresses,
-                    "{said:?}"
+                    "{output:?}"
                 );
                 let saved = folder.join("sibcheck-results/program-seed-1");
                 ["history.jsonl", "trace.jsonl"].map(|file| fs::read(saved.join(file)).unwrap())
@@ -240,7 +240,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
             "--shrink-for",
             "0s",
         ];
-        Said::by(&mut check_command(&folder, &bin, "1", &flags))
+        CommandOutput::capture(&mut check_command(&folder, &bin, "1", &flags))
     };
     let correct = run("", "virtual");
     assert_eq!(correct.code, Some(0), "{correct:?}");
@@ -271,10 +271,14 @@ fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
             "200",
         ];
         let flags = [&brief[..], &time].concat();
-        let said = Said::by(&mut check_command(&folder, "python3 node.py", "1", &flags));
-        let told = said.unwrapped();
-        assert!(told.contains("it was still busy"), "{what}: {said:?}");
-        assert!(told.contains("real instead of virtual"), "{what}: {said:?}");
+        let output =
+            CommandOutput::capture(&mut check_command(&folder, "python3 node.py", "1", &flags));
+        let told = output.unwrapped();
+        assert!(told.contains("it was still busy"), "{what}: {output:?}");
+        assert!(
+            told.contains("real instead of virtual"),
+            "{what}: {output:?}"
+        );
     }
 }
 
@@ -321,8 +325,8 @@ fn runtimes(folder: &Path) -> Vec<String> {
 #[test]
 fn every_kind_of_runtime_passes_a_plan_with_all_faults() {
     for bin in runtimes(&empty_folder("time-runtimes-saved")) {
-        let said = support::replay_saved("four-faults", &bin).expect(0, &["valid"]);
-        assert!(!said.stdout.contains("real time"), "{bin}: {said:?}");
+        let output = support::replay_saved("four-faults", &bin).expect(0, &["valid"]);
+        assert!(!output.stdout.contains("real time"), "{bin}: {output:?}");
     }
 }
 
@@ -357,9 +361,9 @@ fn check_runtime(folder: &Path, bin: &str, seed: u64, runs: u64) {
     let brief = ["--runs", &runs, "--all-faults-at-once", "--format", "json"];
     let faults = ["--faults", "partition,loss,pause,crash"];
     let flags = [&time[..], &brief, &faults].concat();
-    let said = Said::by(&mut check_from(seed, folder, bin, "3", &flags));
-    assert_eq!(said.code, Some(0), "{bin}: {said:?}");
-    let program = program(&said);
+    let output = CommandOutput::capture(&mut check_from(seed, folder, bin, "3", &flags));
+    assert_eq!(output.code, Some(0), "{bin}: {output:?}");
+    let program = program(&output);
     assert_eq!(program["real_time_because"], Json::Null, "{bin}");
     assert_eq!(program["failure"], Json::Null, "{bin}");
     assert_eq!(program["leaks"]["calls"], Json::Array(Vec::new()), "{bin}");
@@ -432,9 +436,9 @@ fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found()
             "--format",
             "json",
         ];
-        let said = run_args(&folder, &[&check[..], &drawn, &rest].concat());
-        let report: Json = serde_json::from_str(&said.stdout).unwrap();
-        (said.code, report["stores"][0].clone())
+        let output = run_args(&folder, &[&check[..], &drawn, &rest].concat());
+        let report: Json = serde_json::from_str(&output.stdout).unwrap();
+        (output.code, report["stores"][0].clone())
     };
     let (code, correct) = check("dynamo", "leave", "1");
     assert_eq!(
@@ -470,7 +474,7 @@ fn a_program_whose_dialect_does_not_say_how_is_not_told_to_leave() {
         "--faults",
         "leave",
     ];
-    let said = run_args(&folder, &check);
-    assert_eq!(said.code, Some(2), "{said:?}");
-    assert!(said.stderr.contains("[members]"), "{said:?}");
+    let output = run_args(&folder, &check);
+    assert_eq!(output.code, Some(2), "{output:?}");
+    assert!(output.stderr.contains("[members]"), "{output:?}");
 }

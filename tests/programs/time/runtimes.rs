@@ -5,9 +5,11 @@
 
 use std::{collections::BTreeSet, fs};
 
-use crate::support::{Said, check_test_node, compiled, empty_folder, have, run_line, search};
+use crate::support::{
+    CommandOutput, check_test_node, compiled, empty_folder, have, run_line, search,
+};
 
-fn check_demanding_node(node: &str, options: &str) -> Said {
+fn check_demanding_node(node: &str, options: &str) -> CommandOutput {
     check_test_node(
         &empty_folder(&format!("runtimes-{}", node.replace(' ', "-"))),
         &format!("demanding.py {node}"),

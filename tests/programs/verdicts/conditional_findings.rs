@@ -35,8 +35,8 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
     for (class, declared) in search::sample(2, [("SavesOnStop", 1), ("NeedsCleanStop", 4)]) {
         let folder = storage_project(&format!("conditional-{class}"));
         let check = on_storage("check", class);
-        let said = run_line(&folder, &format!("{check} --format json"));
-        let report: Json = serde_json::from_str(&said.expect(3, &[]).stdout).unwrap();
+        let output = run_line(&folder, &format!("{check} --format json"));
+        let report: Json = serde_json::from_str(&output.expect(3, &[]).stdout).unwrap();
         let [found, rest] = [0, 1].map(|at| &report["stores"][at]);
         assert_eq!([&found["outcome"], &rest["outcome"]], ["unknown", "valid"]);
         assert!(found["violation"].is_null() && found["failure"].is_null());
@@ -52,10 +52,10 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
             format!("{repeat} --format junit"),
             format!("{repeat} --format markdown"),
         ] {
-            let said = run_line(&folder, &line);
-            let said = said.expect(3, &["needs the fault crash", "to declare", "to disclaim"]);
+            let output = run_line(&folder, &line);
+            let output = output.expect(3, &["needs the fault crash", "to declare", "to disclaim"]);
             for accusation in ["program: VIOLATED", "FAILED", "<failure", "| VIOLATED"] {
-                assert!(!format!("{said:?}").contains(accusation), "{said:?}");
+                assert!(!format!("{output:?}").contains(accusation), "{output:?}");
             }
         }
         let replay = format!(

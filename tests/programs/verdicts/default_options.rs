@@ -2,9 +2,9 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{Said, check_test_node, empty_folder, have, search};
+use crate::support::{CommandOutput, check_test_node, empty_folder, have, search};
 
-fn check_with_defaults(node: &str, options: &str) -> Said {
+fn check_with_defaults(node: &str, options: &str) -> CommandOutput {
     let name = node.replace(|letter: char| !letter.is_alphanumeric(), "-");
     check_test_node(&empty_folder(&format!("defaults-{name}")), node, options)
 }

@@ -24,8 +24,8 @@ use std::{
 use serde_json::Value as Json;
 
 use crate::support::{
-    self, CHECK_NODE, SHRINK_FULLY, Said, TEST_NODES, empty_folder, have, of_each, read_json,
-    run_args,
+    self, CHECK_NODE, CommandOutput, SHRINK_FULLY, TEST_NODES, empty_folder, have, of_each,
+    read_json, run_args,
 };
 
 fn piped_command(folder: &Path, arguments: &[&str]) -> Command {
@@ -38,7 +38,7 @@ fn piped_command(folder: &Path, arguments: &[&str]) -> Command {
 }
 
 /// Checks a node of `tests/fixtures/nodes` with seed 1.
-fn check_node(folder: &Path, node: &str, flags: &[&str]) -> Said {
+fn check_node(folder: &Path, node: &str, flags: &[&str]) -> CommandOutput {
     let bin = format!("python3 {TEST_NODES}/{node}");
     let check = ["check", "--bin", &bin, "--seed", "1"];
     run_args(folder, &[&check[..], flags].concat())
@@ -71,8 +71,8 @@ fn faults_that_affect_nothing_are_not_held_against() {
         return;
     }
     let flags = ["--nodes", "3", "--faults", "partition,loss", "--runs", "2"];
-    let (_, said) = check_text("shared-file", SHARES_A_FILE, &flags);
-    said.expect(
+    let (_, output) = check_text("shared-file", SHARES_A_FILE, &flags);
+    output.expect(
         3,
         &[
             "program: UNKNOWN (claim eventual",
@@ -130,12 +130,12 @@ fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
 fn overtaking_is_not_asked_of_one_node() {
     let folder = empty_folder("evidence-one-node");
     let asked = ["check", "--nodes", "1", "--faults", "reorder"];
-    let said = run_args(&folder, &asked);
-    assert_eq!(said.code, Some(2), "{}", said.stdout);
+    let output = run_args(&folder, &asked);
+    assert_eq!(output.code, Some(2), "{}", output.stdout);
     assert!(
-        said.stderr.contains("needs at least two nodes"),
+        output.stderr.contains("needs at least two nodes"),
         "{}",
-        said.stderr
+        output.stderr
     );
 }
 
@@ -147,15 +147,15 @@ fn a_race_that_does_not_come_back_is_reported_with_all_its_evidence() {
     let folder = empty_folder("evidence-race");
     // All runs share the node's marker, so a write is lost only once.
     let mark = folder.join("mark").display().to_string();
-    let said = check_node(&folder, &format!("loses_once.py {mark}"), &[]);
-    let said = said.expect(
+    let output = check_node(&folder, &format!("loses_once.py {mark}"), &[]);
+    let output = output.expect(
         1,
         &[
             "program: VIOLATED",
             "in 0 of 5 replays (the program is not deterministic)",
         ],
     );
-    assert!(said.stderr.contains("VIOLATED ("), "{}", said.stderr);
+    assert!(output.stderr.contains("VIOLATED ("), "{}", output.stderr);
     let results = folder.join("sibcheck-results/program-seed-1");
     for file in ["plan.json", "history.jsonl", "trace.jsonl", "verdict.json"] {
         assert!(results.join("first-seen").join(file).exists(), "{file}");
@@ -183,12 +183,12 @@ fn an_end_of_a_node_that_explains_a_loss_is_part_of_its_proof() {
     of_each(&["crash", "stop"], |fault| {
         let folder = empty_folder(&format!("evidence-forgets-{fault}"));
         let flags = [&brief[..], &[*fault]].concat();
-        let said = check_node(&folder, "gossip_store.py", &flags);
-        let said = said.expect(1, &["no lost update", "s n1 ", "; it restarted at "]);
+        let output = check_node(&folder, "gossip_store.py", &flags);
+        let output = output.expect(1, &["no lost update", "s n1 ", "; it restarted at "]);
         assert!(
-            !said.stdout.contains("without any fault"),
+            !output.stdout.contains("without any fault"),
             "{}",
-            said.stdout
+            output.stdout
         );
     });
 }
@@ -200,8 +200,8 @@ fn a_node_that_dies_in_a_repeat_takes_nothing_back() {
     }
     let folder = empty_folder("evidence-dies-later");
     let count = folder.join("count").display().to_string();
-    let said = check_node(&folder, &format!("dies_later.py {count}"), &[]);
-    said.expect(
+    let output = check_node(&folder, &format!("dies_later.py {count}"), &[]);
+    output.expect(
         1,
         &["VIOLATED", "in a repeat, node n1 died (exit status: 3)"],
     );
@@ -229,11 +229,11 @@ for line in sys.stdin:
     print(json.dumps({"src": me, "dest": m["src"], "body": r}), flush=True)
 "#;
 
-fn check_text(name: &str, program: &str, flags: &[&str]) -> (PathBuf, Said) {
+fn check_text(name: &str, program: &str, flags: &[&str]) -> (PathBuf, CommandOutput) {
     let folder = empty_folder(&format!("evidence-{name}"));
     fs::write(folder.join("node.py"), program).unwrap();
-    let said = run_args(&folder, &[&CHECK_NODE[..], &["1"], flags].concat());
-    (folder, said)
+    let output = run_args(&folder, &[&CHECK_NODE[..], &["1"], flags].concat());
+    (folder, output)
 }
 
 #[test]
@@ -242,12 +242,12 @@ fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
         return;
     }
     let program = LOSES_AND_DIES.replace("WRITES", "2");
-    let (folder, said) = check_text(
+    let (folder, output) = check_text(
         "dies",
         &program,
         &[&["--clients", "1", "--ops", "10"][..], &SHRINK_FULLY].concat(),
     );
-    let said = said.expect(
+    let output = output.expect(
         4,
         &[
             "program: FAILED",
@@ -257,7 +257,7 @@ fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
             "2. at",
         ],
     );
-    assert!(!said.stdout.contains("VIOLATED"), "{}", said.stdout);
+    assert!(!output.stdout.contains("VIOLATED"), "{}", output.stdout);
     let results = folder.join("sibcheck-results/program-seed-1");
     let verdict = read_json(&results.join("verdict.json"));
     assert!(verdict["node_failure"].as_str().unwrap().contains("died"));
@@ -266,8 +266,8 @@ fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
 
     // A write that was lost before the node died counts for more than its death.
     let program = LOSES_AND_DIES.replace("WRITES", "20");
-    let (_, said) = check_text("loses-and-dies", &program, &["--shrink-for", "2s"]);
-    said.expect(1, &["program: VIOLATED"]);
+    let (_, output) = check_text("loses-and-dies", &program, &["--shrink-for", "2s"]);
+    output.expect(1, &["program: VIOLATED"]);
 }
 
 #[test]
@@ -279,15 +279,15 @@ fn a_store_that_refuses_every_write_is_said_to_do_so() {
         "r.update(type=\"vc_write_ok\", vc=vc)",
         "values.clear(); r.update(type=\"error\", code=11)",
     );
-    let (_, said) = check_text("refuses", &refuses, &["--runs", "2"]);
-    let said = said.expect(
+    let (_, output) = check_text("refuses", &refuses, &["--runs", "2"]);
+    let output = output.expect(
         3,
         &["every write was refused, so nothing could be lost", "0 of "],
     );
     assert!(
-        !said.stdout.contains("nothing was tested"),
+        !output.stdout.contains("nothing was tested"),
         "{}",
-        said.stdout
+        output.stdout
     );
 }
 
@@ -336,14 +336,14 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
     sleep(Duration::from_secs(2));
     signal(&child, "-INT");
     let asked = Instant::now();
-    let said = Said::of(child.wait_with_output().unwrap());
+    let output = CommandOutput::new(child.wait_with_output().unwrap());
     // A second would be enough, but the machine may be busy.
     assert!(
         asked.elapsed() < Duration::from_secs(5),
         "{:?}",
         asked.elapsed()
     );
-    said.expect(
+    output.expect(
         1,
         &[
             "program: VIOLATED",
@@ -370,8 +370,8 @@ fn what_was_interrupted_is_never_said_to_hold() {
         );
         sleep(Duration::from_secs(2));
         signal(&child, name);
-        let said = Said::of(child.wait_with_output().unwrap());
-        said.expect(
+        let output = CommandOutput::new(child.wait_with_output().unwrap());
+        output.expect(
             code,
             &[
                 "dotted: UNKNOWN",

@@ -2,9 +2,9 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{Said, check_test_node, empty_folder, have, run_line};
+use crate::support::{CommandOutput, check_test_node, empty_folder, have, run_line};
 
-fn check_borderline(class: &str, options: &str) -> Said {
+fn check_borderline(class: &str, options: &str) -> CommandOutput {
     let folder = empty_folder(&format!("borderline-{class}"));
     check_test_node(
         &folder,
@@ -43,13 +43,13 @@ fn a_refusal_fits_on_one_screen() {
     if !have("python3") {
         return;
     }
-    let said = check_borderline("Crashes", "").expect(4, &["any known dialect", "ValueError"]);
-    let rows: usize = said
+    let output = check_borderline("Crashes", "").expect(4, &["any known dialect", "ValueError"]);
+    let rows: usize = output
         .stderr
         .lines()
         .map(|line| line.len().div_ceil(80))
         .sum();
-    assert!(rows <= 24, "{}", said.stderr);
+    assert!(rows <= 24, "{}", output.stderr);
 }
 
 #[test]
@@ -66,11 +66,11 @@ fn a_run_in_real_time_ends_once_it_is_violated() {
     if !have("python3") {
         return;
     }
-    let said = check_borderline(
+    let output = check_borderline(
         "ReusesClock",
         "--dialect mv --nodes 2 --time real --runs 1 --faults none --ops 900 --verbose",
     );
-    let text = said
+    let text = output
         .expect(1, &["Reused version", "and 0 final reads"])
         .unwrapped();
     assert!(!text.contains("900 operations"), "{text}");

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, ProblemKind};
 
 use crate::support::{
-    ROOT, Said, TEST_NODES, empty_folder, has_virtual_time, have, python, run_script,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, has_virtual_time, have, python, run_script,
 };
 
 /// The flags of a short check of the node.
@@ -50,7 +50,7 @@ fn keep(folder: &Path, name: &str, plan: &Json) {
 }
 
 /// Runs a script, in which `untraced` starts a command that may not use ptrace.
-fn run_untraced_script(folder: &Path, script: &str) -> Said {
+fn run_untraced_script(folder: &Path, script: &str) -> CommandOutput {
     let untraced = format!("python3 '{ROOT}/tests/fixtures/container.py' --without-ptrace");
     run_script(folder, &script.replace("untraced", &untraced))
 }

@@ -23,7 +23,8 @@ use sibcheck_simulator::{
 };
 
 use crate::support::{
-    ROOT, Said, TEST_NODES, empty_folder, have, of_each, python, run_args, search, sibcheck,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, python, run_args, search,
+    sibcheck,
 };
 
 /// How many runs a default check makes before the first one with partitions.
@@ -140,16 +141,16 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         let check = [
             "check", "--bin", &bin, "--nodes", "3", "--seed", "1", "--faults", "none",
         ];
-        let said = run_args(
+        let output = run_args(
             &folder,
             &[&check[..], &["--runs", "4", "--ops", "60", "--verbose"]].concat(),
         );
-        assert_eq!(said.code, Some(0), "{said:?}");
+        assert_eq!(output.code, Some(0), "{output:?}");
         assert!(
-            said.stdout.contains("unsupported the request cas ("),
-            "{said:?}"
+            output.stdout.contains("unsupported the request cas ("),
+            "{output:?}"
         );
-        assert!(said.stdout.contains("--leave-out cas"), "{said:?}");
+        assert!(output.stdout.contains("--leave-out cas"), "{output:?}");
     }
 }
 
@@ -182,9 +183,9 @@ fn nodes_that_sync_also_crash() {
             "--shrink-for",
             "0s",
         ];
-        let said = run_args(&folder, &[&check[..], &brief].concat());
-        let said = said.expect(code, &[words, "power-loss"]);
-        assert!(!said.stdout.contains("without any fault"), "{said:?}");
+        let output = run_args(&folder, &[&check[..], &brief].concat());
+        let output = output.expect(code, &[words, "power-loss"]);
+        assert!(!output.stdout.contains("without any fault"), "{output:?}");
     }
 }
 
@@ -193,14 +194,14 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
     if !have("python3") {
         return;
     }
-    let said = check_node("durable_store", &["--runs", "1", "--ops", "6"])
+    let output = check_node("durable_store", &["--runs", "1", "--ops", "6"])
         .expect(0, &["not tested crash"]);
-    let (_, command) = said.stdout.split_once("for details: ").unwrap();
-    assert!(!command.contains("--faults"), "{said:?}");
+    let (_, command) = output.stdout.split_once("for details: ").unwrap();
+    assert!(!command.contains("--faults"), "{output:?}");
 }
 
 /// Checks one of the small nodes of others' habits, with default settings but fewer runs.
-fn check_node(node: &str, arguments: &[&str]) -> Said {
+fn check_node(node: &str, arguments: &[&str]) -> CommandOutput {
     let folder = empty_folder(&format!("leaders-{node}"));
     let bin = format!("python3 {TEST_NODES}/{node}.py");
     let check = ["check", "--bin", &bin, "--seed", "1"];
@@ -231,13 +232,13 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("topology", "3", 0, "dialect broadcast"),
     ];
     of_each(&search::sample(3, nodes), |(node, many, code, told)| {
-        let said = check_node(
+        let output = check_node(
             node,
             &[&["--nodes", *many, "--shrink-for", "0s"], &brief[..]].concat(),
         );
-        assert_eq!(said.code, Some(*code), "{node}: {said:?}");
-        let text = format!("{}{}", said.stdout, said.stderr);
-        assert!(text.contains(told), "{node}: {said:?}");
-        assert!(!text.contains("block-buffered"), "{node}: {said:?}");
+        assert_eq!(output.code, Some(*code), "{node}: {output:?}");
+        let text = format!("{}{}", output.stdout, output.stderr);
+        assert!(text.contains(told), "{node}: {output:?}");
+        assert!(!text.contains("block-buffered"), "{node}: {output:?}");
     });
 }

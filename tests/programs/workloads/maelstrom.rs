@@ -112,8 +112,8 @@ fn names_and_runs_are_counted_against_the_nodes_of_the_workload() {
     let bin = format!("python3 {NODES}/python/broadcast.py");
     let check = ["check", "--bin", &bin, "--seed", "1", "--ops", "20"];
     let with = |more: &[&str]| run_args(&folder, &[&check[..], more].concat());
-    let said = with(&["--node-names", "x,y,z", "--runs", "2,1,1"]);
-    assert!(said.stdout.contains("4 runs on 3 nodes"), "{said:?}");
+    let output = with(&["--node-names", "x,y,z", "--runs", "2,1,1"]);
+    assert!(output.stdout.contains("4 runs on 3 nodes"), "{output:?}");
     with(&["--node-names", "x,y"]).expect(2, &["2 names for 5 nodes"]);
     with(&["--runs", "1,1,1,1"]).expect(2, &["there are 3 fault levels"]);
 }
@@ -141,9 +141,9 @@ fn costs_are_measured_and_limited() {
         let given = ["--latency", "50ms", "--rate", "100", "--topology", topology];
         let asked = ["--limits", limits, "--format", "json"];
         let all = [&check[..], &sized, &given, &asked].concat();
-        let said = run_args(&folder, &all);
-        let report: Json = serde_json::from_str(&said.stdout).unwrap();
-        (said.code, report["stores"][0].clone())
+        let output = run_args(&folder, &all);
+        let report: Json = serde_json::from_str(&output.stdout).unwrap();
+        (output.code, report["stores"][0].clone())
     };
     let longest = |store: &Json| store["costs"]["delays"]["longest_ns"].as_u64().unwrap();
     // A value needs three steps along a line, and one if all nodes are neighbours.
@@ -217,8 +217,8 @@ fn example_nodes_conform() {
                 "--nodes",
                 nodes,
             ];
-            let said = run_args(&folder, &conform);
-            assert_eq!(said.code, Some(0), "{bin} on {nodes}: {said:?}");
+            let output = run_args(&folder, &conform);
+            assert_eq!(output.code, Some(0), "{bin} on {nodes}: {output:?}");
         }
     });
 }

@@ -6,7 +6,7 @@
 use std::{fs, path::PathBuf};
 
 use crate::support::{
-    Said, check_test_node, check_test_node_from, empty_folder, have, run_args, search,
+    CommandOutput, check_test_node, check_test_node_from, empty_folder, have, run_args, search,
 };
 
 const REPLICA: &str = include_str!("../../../examples/dialects/replica.toml");
@@ -20,11 +20,11 @@ read = { request = { type = "mv_read", key = "${key}" }, values = "/values", val
 write = { request = { type = "mv_write", key = "${key}", value = "${value}", context = "${context}" } }
 "#;
 
-fn check_replica(class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
+fn check_replica(class: &str, dialect: &str, options: &str) -> (CommandOutput, PathBuf) {
     check_from(1, class, dialect, options)
 }
 
-fn check_from(seed: u64, class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
+fn check_from(seed: u64, class: &str, dialect: &str, options: &str) -> (CommandOutput, PathBuf) {
     let folder = empty_folder(&format!("replicas-{class}-{}", options.len()));
     fs::write(folder.join("dialect.toml"), dialect).unwrap();
     let options = format!("--dialect ./dialect.toml {options}");
@@ -40,9 +40,9 @@ fn assert_correct(stores: &[(&str, bool)], seed: u64, runs: u64) {
         return;
     }
     for &(class, is_observable) in stores {
-        let (said, _) = check_from(seed, class, REPLICA, &format!("{CLUSTER} --runs {runs}"));
-        print!("{}", said.stdout);
-        let text = said
+        let (output, _) = check_from(seed, class, REPLICA, &format!("{CLUSTER} --runs {runs}"));
+        print!("{}", output.stdout);
+        let text = output
             .expect(0, &["not checked", "all clock invariants"])
             .unwrapped();
         assert!(
@@ -93,12 +93,12 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
             ("OneClockForAllKeys", &undeclared, "no lost update"),
         ],
     ) {
-        let (said, folder) = check_replica(
+        let (output, folder) = check_replica(
             class,
             dialect,
             &format!("{CLUSTER} --runs {RUNS} --verbose"),
         );
-        said.expect(1, &[invariant]);
+        output.expect(1, &[invariant]);
         let saved = crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
             .next()
@@ -163,10 +163,10 @@ fn values_are_not_mistaken_for_the_protocol() {
     )
     .0
     .expect(0, &[]);
-    let (said, _) = check_replica(
+    let (output, _) = check_replica(
         "WrapsValues",
         CONTEXTS,
         "--runs 1 --leave-out all --time lockstep",
     );
-    said.expect(1, &[r#"mangled copy of "v1""#, r#"write "v1""#]);
+    output.expect(1, &[r#"mangled copy of "v1""#, r#"write "v1""#]);
 }

@@ -28,8 +28,8 @@ fn served_nodes_are_linearizable_in_virtual_time() {
         "--all-faults-at-once",
     ];
     let known = ["--dialect", "store-retries", "--leave-out", "all"];
-    let said = run_args(&folder, &[&check[..], &faults, &TIMES, &known].concat());
-    said.expect(0, &["VALID (claim linearizable)", "dialect store-retries"]);
+    let output = run_args(&folder, &[&check[..], &faults, &TIMES, &known].concat());
+    output.expect(0, &["VALID (claim linearizable)", "dialect store-retries"]);
 }
 
 /// Any node answers reads whose clients accept an older value, or only want their own writes.

@@ -3,7 +3,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use crate::support::{Said, empty_folder, have, run_args};
+use crate::support::{CommandOutput, empty_folder, have, run_args};
 
 const NODE: &str = concat!(
     "python3 ",
@@ -11,7 +11,7 @@ const NODE: &str = concat!(
     "/examples/nodes/python/store_tasks.py"
 );
 
-fn run_on_program(command: &str, bin: &str) -> Said {
+fn run_on_program(command: &str, bin: &str) -> CommandOutput {
     let name: String = command
         .chars()
         .chain(bin.chars().rev().take(20))
