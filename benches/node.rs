@@ -31,35 +31,35 @@ fn value(number: u64) -> String {
 
 /// A store, and how it is asked to write.
 #[derive(Clone, Copy)]
-struct Store {
+struct StoreProtocol {
     name: &'static str,
     request: &'static str,
     answer: &'static str,
 }
 
-const STORES: [Store; 2] = [
-    Store {
+const STORES: [StoreProtocol; 2] = [
+    StoreProtocol {
         name: "dynamo",
         request: "dvv_update",
         answer: "dvv_update_ok",
     },
-    Store {
+    StoreProtocol {
         name: "raft",
         request: "write",
         answer: "write_ok",
     },
 ];
 
-struct Node {
-    store: Store,
+struct ServedStore {
+    store: StoreProtocol,
     child: Child,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
 }
 
-impl Node {
+impl ServedStore {
     /// Starts a cluster of one node, and waits until it has loaded its records.
-    fn start(store: Store, folder: Option<&Path>, group: u64) -> Self {
+    fn start(store: StoreProtocol, folder: Option<&Path>, group: u64) -> Self {
         let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
         command.args(["node", "--store", store.name, "--group-commit"]);
         command.arg(group.to_string());
@@ -166,7 +166,7 @@ fn main() {
     }
 }
 
-fn measure(store: Store) {
+fn measure(store: StoreProtocol) {
     println!("{}:", store.name);
     println!(
         "| data folder | lines a sync | puts under way | puts a second | median | 99th of 100 |"
@@ -181,7 +181,7 @@ fn measure(store: Store) {
         (true, 128, 128),
     ] {
         let folder = folder();
-        let mut node = Node::start(store, kept.then_some(&*folder), group);
+        let mut node = ServedStore::start(store, kept.then_some(&*folder), group);
         let (span, spans) = node.put(PUTS, under_way);
         let at = |percent: usize| spans[(spans.len() - 1) * percent / 100].as_secs_f64() * 1e3;
         println!(
@@ -196,7 +196,7 @@ fn measure(store: Store) {
     let keys = std::env::args().find_map(|word| word.parse().ok());
     let keys: u64 = keys.unwrap_or(1_000_000);
     let folder = folder();
-    let mut node = Node::start(store, Some(&folder), 1_024);
+    let mut node = ServedStore::start(store, Some(&folder), 1_024);
     let (span, _) = node.put(keys, 1_024);
     println!(
         "{keys} keys of 20 bytes with values of 100: written in {:.1} s, {} MiB of memory",
@@ -206,7 +206,7 @@ fn measure(store: Store) {
     node.kill();
     let bytes = fs::metadata(folder.join("records.redb")).unwrap().len();
     let begin = Instant::now();
-    let node = Node::start(store, Some(&folder), 1_024);
+    let node = ServedStore::start(store, Some(&folder), 1_024);
     println!(
         "after a kill: {} MiB on disk, ready in {:.1} s, {} MiB of memory",
         bytes >> 20,

@@ -18,7 +18,7 @@ const PRIMARY: u32 = 0;
 
 /// A message between nodes.
 #[derive(Clone, Debug)]
-pub enum Message {
+pub enum PeerMessage {
     /// A client's request, for the primary.
     Forward(RequestId, RegisterRequest),
     /// The primary's response.
@@ -27,7 +27,7 @@ pub enum Message {
 
 /// What the primary keeps on its disk.
 #[derive(Clone, Debug, Default)]
-pub struct State {
+pub struct PrimaryState {
     registers: BTreeMap<Key, Value>,
     /// The network may deliver a forwarded request twice.
     responses: BTreeMap<(u32, RequestId), RegisterAnswer>,
@@ -35,19 +35,19 @@ pub struct State {
 
 /// A node. Without `SYNC` it has a bug: it responds before the state is durable.
 #[derive(Debug)]
-pub struct Node<const SYNC: bool> {
+pub struct RegisterNode<const SYNC: bool> {
     position: u32,
-    state: State,
+    state: PrimaryState,
 }
 
-impl<const SYNC: bool> Node<SYNC> {
+impl<const SYNC: bool> RegisterNode<SYNC> {
     fn execute(
         &mut self,
         id: (u32, RequestId),
         request: RegisterRequest,
         effects: &mut EffectsOf<Self>,
     ) -> RegisterAnswer {
-        let State {
+        let PrimaryState {
             registers,
             responses,
         } = &mut self.state;
@@ -75,21 +75,25 @@ impl<const SYNC: bool> Node<SYNC> {
     }
 }
 
-impl<const SYNC: bool> StoreNode for Node<SYNC> {
+impl<const SYNC: bool> StoreNode for RegisterNode<SYNC> {
     type Request = RegisterRequest;
     type Answer = RegisterAnswer;
-    type Message = Message;
+    type Message = PeerMessage;
     type Place = ();
-    type Record = State;
+    type Record = PrimaryState;
 
     fn create(setting: Setting) -> Self {
         Self {
             position: setting.position,
-            state: State::default(),
+            state: PrimaryState::default(),
         }
     }
 
-    fn start(&mut self, found: &mut dyn Iterator<Item = ((), State)>, _: &mut EffectsOf<Self>) {
+    fn start(
+        &mut self,
+        found: &mut dyn Iterator<Item = ((), PrimaryState)>,
+        _: &mut EffectsOf<Self>,
+    ) {
         self.state = found.next().unwrap_or_default().1;
     }
 
@@ -104,17 +108,17 @@ impl<const SYNC: bool> StoreNode for Node<SYNC> {
             let response = self.execute((PRIMARY, id), request, effects);
             effects.push(Effect::Reply(id, response));
         } else {
-            effects.push(Effect::Send(PRIMARY, Message::Forward(id, request)));
+            effects.push(Effect::Send(PRIMARY, PeerMessage::Forward(id, request)));
         }
     }
 
-    fn message(&mut self, from: u32, message: &Message, effects: &mut EffectsOf<Self>) {
+    fn message(&mut self, from: u32, message: &PeerMessage, effects: &mut EffectsOf<Self>) {
         match message.clone() {
-            Message::Forward(id, request) => {
+            PeerMessage::Forward(id, request) => {
                 let response = self.execute((from, id), request, effects);
-                effects.push(Effect::Send(from, Message::Response(id, response)));
+                effects.push(Effect::Send(from, PeerMessage::Response(id, response)));
             }
-            Message::Response(id, response) => effects.push(Effect::Reply(id, response)),
+            PeerMessage::Response(id, response) => effects.push(Effect::Reply(id, response)),
         }
     }
 
@@ -123,8 +127,8 @@ impl<const SYNC: bool> StoreNode for Node<SYNC> {
 
 fn main() {
     for result in [
-        Check::new().registers::<Node<true>>(),
-        Check::new().registers::<Node<false>>(),
+        Check::new().registers::<RegisterNode<true>>(),
+        Check::new().registers::<RegisterNode<false>>(),
     ] {
         match result {
             Ok(held) => println!("held in {} operations\n", held.operations),

@@ -525,7 +525,7 @@ fn circles_are_found_however_they_are_written() {
     );
 }
 
-/// The files that may be longer than [`LONGEST`], with the reason.
+/// The files that may be longer than [`MAX_LINES`], with the reason.
 const LONG: [(&str, &str); 5] = [
     ("crates/stores/src/registry/bugs.rs", "one table"),
     (
@@ -547,7 +547,7 @@ const LONG: [(&str, &str); 5] = [
 ];
 
 /// The most lines of other files.
-const LONGEST: usize = 600;
+const MAX_LINES: usize = 600;
 
 #[test]
 fn a_long_file_has_a_reason() {
@@ -558,7 +558,7 @@ fn a_long_file_has_a_reason() {
             .count();
         let listed = LONG.iter().any(|(long, _)| long == file);
         assert_eq!(
-            lines > LONGEST,
+            lines > MAX_LINES,
             listed,
             "{file} has {lines} lines: split it, or keep the list of long files true"
         );

@@ -105,7 +105,7 @@ fn main() {
             3,
         ),
     ] {
-        let history = Cluster::new(load).run();
+        let history = HistoryGenerator::new(load).run();
         let mut best = f64::INFINITY;
         for _ in 0..rounds {
             let start = Instant::now();
@@ -126,13 +126,13 @@ fn main() {
 
 /// One key at one node: the current siblings and the entries of all that it has seen.
 #[derive(Clone, Default)]
-struct Replica {
-    siblings: Vec<Stored>,
+struct KeyReplica {
+    siblings: Vec<StoredSibling>,
     seen: Vec<u64>,
 }
 
 #[derive(Clone)]
-struct Stored {
+struct StoredSibling {
     tag: u64,
     entry: usize,
     counter: u64,
@@ -141,21 +141,21 @@ struct Stored {
 }
 
 /// A read's number, and the entries that it was answered.
-type Known = (OpId, Vec<u64>);
+type LastRead = (OpId, Vec<u64>);
 
-struct Cluster {
+struct HistoryGenerator {
     load: Load,
-    replicas: Vec<Vec<Replica>>,
+    replicas: Vec<Vec<KeyReplica>>,
     counters: Vec<Vec<u64>>,
     /// The last read of each client and key.
-    last: Vec<Vec<Option<Known>>>,
+    last: Vec<Vec<Option<LastRead>>>,
     operations: Vec<Operation>,
 }
 
-impl Cluster {
+impl HistoryGenerator {
     fn new(load: Load) -> Self {
         let width = CLIENTS.max(load.nodes);
-        let replica = Replica {
+        let replica = KeyReplica {
             siblings: Vec::new(),
             seen: vec![0; width],
         };
@@ -238,7 +238,7 @@ impl Cluster {
             if !self.load.dotted {
                 entries[entry] = counter;
             }
-            let stored = Stored {
+            let stored = StoredSibling {
                 tag,
                 entry,
                 counter,
@@ -271,7 +271,7 @@ impl Cluster {
         }
     }
 
-    fn version(&self, stored: &Stored, acknowledged: bool) -> Version {
+    fn version(&self, stored: &StoredSibling, acknowledged: bool) -> Version {
         if self.load.dotted {
             Version::Dotted {
                 actor: format!("n{}", stored.entry + 1).into(),
@@ -298,9 +298,11 @@ impl Cluster {
     }
 }
 
-impl Replica {
-    fn take(&mut self, new: &Stored) {
-        let includes = |upper: &Stored, lower: &Stored| upper.entries[lower.entry] >= lower.counter;
+impl KeyReplica {
+    fn take(&mut self, new: &StoredSibling) {
+        let includes = |upper: &StoredSibling, lower: &StoredSibling| {
+            upper.entries[lower.entry] >= lower.counter
+        };
         if self
             .siblings
             .iter()

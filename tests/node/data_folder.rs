@@ -20,14 +20,14 @@ use serde_json::{Value as Json, json};
 
 use crate::support::{self, root};
 
-struct Node {
+struct DurableNode {
     child: Child,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
 }
 
 /// What a node printed, and how it ended.
-struct End {
+struct NodeExit {
     output: String,
     told: String,
     status: ExitStatus,
@@ -40,7 +40,7 @@ fn command(store: &str, folder: &Path) -> Command {
     command
 }
 
-impl Node {
+impl DurableNode {
     fn spawn(command: &mut Command) -> Self {
         let mut child = command
             .stdin(Stdio::piped())
@@ -95,14 +95,14 @@ impl Node {
         self.child.wait().unwrap();
     }
 
-    fn end(mut self) -> End {
+    fn end(mut self) -> NodeExit {
         drop(self.input);
         let (mut output, mut told) = (String::new(), String::new());
         self.output.read_to_string(&mut output).unwrap();
         let mut stderr = self.child.stderr.take().unwrap();
         stderr.read_to_string(&mut told).unwrap();
         let status = self.child.wait().unwrap();
-        End {
+        NodeExit {
             output,
             told,
             status,
@@ -128,7 +128,7 @@ fn what_was_acknowledged_is_there_after_a_kill() {
             let folder = support::empty_folder(&format!("durable-{store}-{group}"));
             let start = || {
                 let mut command = command(store, &folder);
-                let mut node = Node::spawn(command.args(["--group-commit", group]));
+                let mut node = DurableNode::spawn(command.args(["--group-commit", group]));
                 assert_eq!(node.init("n1", &["n1"])["type"], "init_ok");
                 node
             };
@@ -157,7 +157,7 @@ fn what_was_acknowledged_is_there_after_a_kill() {
             assert_eq!(acknowledged.len() as u64, WRITES);
             let lost: Vec<_> = acknowledged.difference(&read).collect();
             assert_eq!(lost, [&0; 0], "{store}, syncs of {group} lines");
-            let End { told, status, .. } = node.end();
+            let NodeExit { told, status, .. } = node.end();
             assert!(status.success() && told.is_empty(), "{told}");
         }
     }
@@ -172,7 +172,7 @@ fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
         for (path, bytes) in files(&saved.join(store)) {
             fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();
         }
-        let mut node = Node::alone(store, &folder);
+        let mut node = DurableNode::alone(store, &folder);
         for key in ["k", "d"] {
             node.send(&json!({"type": read, "msg_id": 2, "key": key}));
         }
@@ -195,7 +195,7 @@ fn a_folder_with_regions_opens_with_all_its_versions() {
     }
     // The second time, the log also has entries of this release.
     for _ in 0..2 {
-        let mut node = Node::alone("raft", &folder);
+        let mut node = DurableNode::alone("raft", &folder);
         for line in include_str!("../fixtures/stored/data-folders/regions.jsonl").lines() {
             let [mut request, expected]: [Json; 2] = serde_json::from_str(line).unwrap();
             request["msg_id"] = 2.into();
@@ -223,7 +223,7 @@ fn without_a_folder_nothing_is_kept_and_the_environment_names_one() {
         if named {
             command.env("SIBCHECK_DATA_DIR", &folder);
         }
-        let mut node = Node::spawn(&mut command);
+        let mut node = DurableNode::spawn(&mut command);
         node.init("n1", &["n1"]);
         found.push(node.read("x").len());
         node.ask(&json!({"type": "dvv_update", "msg_id": 3, "key": "x", "value": 1}));
@@ -235,13 +235,13 @@ fn without_a_folder_nothing_is_kept_and_the_environment_names_one() {
 #[test]
 fn a_folder_of_another_node_is_refused_by_the_answer_to_init() {
     let folder = support::empty_folder("durable-foreign");
-    Node::alone("dynamo", &folder).kill();
+    DurableNode::alone("dynamo", &folder).kill();
     let before = files(&folder);
     for (name, names, told) in [
         ("n2", &["n2"][..], "the node n1, not for n2"),
         ("n1", &["n1", "n2"], "the cluster n1, not for n1 n2"),
     ] {
-        let mut node = Node::spawn(&mut command("dynamo", &folder));
+        let mut node = DurableNode::spawn(&mut command("dynamo", &folder));
         let body = node.init(name, names);
         assert_eq!(
             (&body["type"], &body["code"]),
@@ -259,10 +259,10 @@ fn a_folder_of_another_node_is_refused_by_the_answer_to_init() {
 #[test]
 fn a_folder_of_another_store_or_version_and_one_in_use_are_refused_at_once() {
     let folder = support::empty_folder("durable-at-once");
-    let holder = Node::alone("dynamo", &folder);
+    let holder = DurableNode::alone("dynamo", &folder);
     let refuses = |store: &str, told: &str| {
         let before = files(&folder);
-        let end = Node::spawn(&mut command(store, &folder)).end();
+        let end = DurableNode::spawn(&mut command(store, &folder)).end();
         assert_eq!(end.status.code(), Some(5), "{}", end.told);
         assert!(end.told.contains(told), "{}", end.told);
         assert_eq!(end.output, "");
@@ -285,7 +285,7 @@ fn a_folder_of_another_store_or_version_and_one_in_use_are_refused_at_once() {
 #[test]
 fn damaged_records_are_refused() {
     let folder = support::empty_folder("durable-damaged");
-    let mut node = Node::alone("dynamo", &folder);
+    let mut node = DurableNode::alone("dynamo", &folder);
     for number in 0..50 {
         let key = format!("key-{number}");
         node.ask(&json!({"type": "dvv_update", "msg_id": 2, "key": key, "value": "v"}));
@@ -303,7 +303,7 @@ fn damaged_records_are_refused() {
     }
     fs::write(&records, &bytes).unwrap();
     let before = files(&folder);
-    let mut node = Node::spawn(&mut command("dynamo", &folder));
+    let mut node = DurableNode::spawn(&mut command("dynamo", &folder));
     assert_eq!(node.init("n1", &["n1"])["code"], 22);
     let end = node.end();
     assert_eq!(end.status.code(), Some(5));
@@ -320,7 +320,7 @@ fn a_node_that_cannot_write_ends_without_acknowledging() {
         env!("CARGO_BIN_EXE_sibcheck"),
         folder.display()
     );
-    let mut node = Node::spawn(Command::new("sh").args(["-c", &program]));
+    let mut node = DurableNode::spawn(Command::new("sh").args(["-c", &program]));
     assert_eq!(node.init("n1", &["n1"])["type"], "init_ok");
     let value = "v".repeat(100_000);
     let mut acknowledged = 0;
@@ -341,7 +341,7 @@ fn a_node_that_cannot_write_ends_without_acknowledging() {
         "{}",
         end.told
     );
-    let mut node = Node::alone("dotted", &folder);
+    let mut node = DurableNode::alone("dotted", &folder);
     for number in 0..acknowledged {
         assert_eq!(node.read(&format!("key-{number}")).len(), 1, "key-{number}");
     }
@@ -351,7 +351,7 @@ fn a_node_that_cannot_write_ends_without_acknowledging() {
 #[test]
 fn timers_go_off_while_requests_keep_coming() {
     let folder = support::empty_folder("durable-timers");
-    let mut node = Node::spawn(command("dynamo", &folder).args(["--anti-entropy-ms", "80"]));
+    let mut node = DurableNode::spawn(command("dynamo", &folder).args(["--anti-entropy-ms", "80"]));
     node.init("n1", &["n1", "n2"]);
     let mut input = fs::File::from(
         std::os::fd::AsFd::as_fd(&node.input)

@@ -18,13 +18,13 @@ use sibcheck_simulator::protocol::Case;
 
 use crate::support::root;
 
-struct Node {
+struct PipedNode {
     child: Child,
     input: Option<ChildStdin>,
     output: BufReader<ChildStdout>,
 }
 
-impl Node {
+impl PipedNode {
     fn start(store: &str) -> Self {
         let mut child = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
             .args(["node", "--store", store])
@@ -67,7 +67,7 @@ impl Node {
 fn conforms(name: &str) {
     let path = root().join("corpora/conformance").join(name);
     let case = Case::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
-    let mut node = Node::start(&case.store.unwrap().to_string());
+    let mut node = PipedNode::start(&case.store.unwrap().to_string());
     let mut lines = Vec::new();
     for line in &case.input {
         node.write(format!("{line}\n").as_bytes());
@@ -111,7 +111,7 @@ fn init() -> Vec<u8> {
 
 #[test]
 fn an_answer_is_one_line_with_these_bytes() {
-    let mut node = Node::start("versioned");
+    let mut node = PipedNode::start("versioned");
     node.write(&init());
     assert_eq!(
         node.line(),
@@ -129,11 +129,11 @@ fn an_answer_is_one_line_with_these_bytes() {
 
 #[test]
 fn harmful_lines_are_answered_or_noted_and_the_state_stays() {
-    let mut node = Node::start("dotted");
+    let mut node = PipedNode::start("dotted");
     node.write(&init());
     node.line();
     let update = json!({"type": "dvv_update", "msg_id": 2, "key": "x", "value": "kept"});
-    let send = |node: &mut Node, body: &Json| {
+    let send = |node: &mut PipedNode, body: &Json| {
         node.write(format!("{}\n", json!({"src": "c1", "dest": "n1", "body": body})).as_bytes());
     };
     send(&mut node, &update);

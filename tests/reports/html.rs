@@ -25,10 +25,10 @@ use sibcheck_stores::Store;
 use crate::support::{empty_folder, root, search};
 
 /// The most bytes of a page with a shrunk proof.
-const MOST_BYTES: usize = 500_000;
+const MAX_BYTES: usize = 500_000;
 
 /// A violation whose page has to be understood at one look.
-struct Shown {
+struct PageExample {
     name: &'static str,
     /// The command that makes the page, without its `--format` and `--output`.
     command: &'static str,
@@ -38,8 +38,8 @@ struct Shown {
     shows: &'static [&'static str],
 }
 
-const SHOWN: [Shown; 5] = [
-    Shown {
+const EXAMPLES: [PageExample; 5] = [
+    PageExample {
         name: "lost-update-by-a-crash",
         command: "replay tests/fixtures/pages/lost-update-by-a-crash.json",
         cause: "n1 acknowledged order-17, lost it in a crash since it had not synced it, and then returned nothing",
@@ -51,13 +51,13 @@ const SHOWN: [Shown; 5] = [
             "→ ok []",
         ],
     },
-    Shown {
+    PageExample {
         name: "dropped-sibling-under-a-partition",
         command: "replay corpora/plans/last-writer-wins-across-a-partition.json",
         cause: "the nodes could not hear each other while both took a write, and afterwards only one of the two was kept",
         shows: &["partition", "cut off", "✗ should have", "real time"],
     },
-    Shown {
+    PageExample {
         name: "false-dominance",
         command: "check --store faulty:server-id-clock --seed 1",
         cause: "c2 had seen nothing, and yet its write got a clock above that of c1's write",
@@ -68,7 +68,7 @@ const SHOWN: [Shown; 5] = [
             "by clock only",
         ],
     },
-    Shown {
+    PageExample {
         name: "stale-read",
         command: "check --store faulty:stale-leader --seed 13 --faults partition",
         cause: "n3 was cut off from the others, did not hear of the write of 1, and still answered with the old value",
@@ -81,7 +81,7 @@ const SHOWN: [Shown; 5] = [
             "program order",
         ],
     },
-    Shown {
+    PageExample {
         name: "convergence-failure",
         command: "verify corpora/histories/fallback-data-never-handed-off.jsonl",
         cause: "only n3 got the write of c, and never gave it to the others",
@@ -194,12 +194,12 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
     let folder = empty_folder("pages");
     let mut files = Vec::new();
     let mut first = None;
-    for Shown {
+    for PageExample {
         name,
         command,
         cause,
         shows,
-    } in SHOWN
+    } in EXAMPLES
     {
         let text = page(&folder, name, command);
         for shown in shows {
@@ -208,7 +208,7 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
                 "{name}: {cause}, but {shown} is not in the page"
             );
         }
-        assert!(text.len() < MOST_BYTES, "{name} has {} bytes", text.len());
+        assert!(text.len() < MAX_BYTES, "{name} has {} bytes", text.len());
         assert_eq!(text.matches("<script").count(), 1, "{name}");
         files.push(format!("{name}.html"));
         first.get_or_insert(text);
@@ -259,7 +259,7 @@ fn no_label_covers_another_for_any_planted_bug() {
             )
         })
         .collect();
-    commands.extend(SHOWN.map(|shown| shown.command.to_owned()));
+    commands.extend(EXAMPLES.map(|shown| shown.command.to_owned()));
     commands.push("verify corpora/histories/register-read-goes-back.jsonl".to_owned());
     let mut files = Vec::new();
     for (at, command) in commands.iter().enumerate() {

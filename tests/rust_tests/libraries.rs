@@ -95,20 +95,20 @@ fn a_published_set_is_valid() {
 
 /// Dotted versions, with explicit sets of dots.
 #[derive(Serialize, Deserialize)]
-struct Store<const BUG: char> {
+struct DottedStore<const BUG: char> {
     node: String,
     counter: u32,
-    keys: BTreeMap<String, Versions>,
+    keys: BTreeMap<String, KeyVersions>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct Versions {
+struct KeyVersions {
     seen: BTreeSet<String>,
     values: BTreeMap<String, String>,
 }
 
-impl<const BUG: char> SiblingStore for Store<BUG> {
-    type State = Versions;
+impl<const BUG: char> SiblingStore for DottedStore<BUG> {
+    type State = KeyVersions;
     type Context = BTreeSet<String>;
 
     fn contract() -> Contract {
@@ -153,10 +153,10 @@ impl<const BUG: char> SiblingStore for Store<BUG> {
         }
         values
     }
-    fn state(&self, key: &str) -> Versions {
+    fn state(&self, key: &str) -> KeyVersions {
         self.keys.get(key).cloned().unwrap_or_default()
     }
-    fn merge(&mut self, key: &str, theirs: Versions) {
+    fn merge(&mut self, key: &str, theirs: KeyVersions) {
         let own = self.keys.entry(key.to_owned()).or_default();
         own.values
             .retain(|dot, _| theirs.values.contains_key(dot) || !theirs.seen.contains(dot));
@@ -185,24 +185,32 @@ impl<const BUG: char> SiblingStore for Store<BUG> {
 
 #[test]
 fn bugs_of_stores_have_the_names_of_the_invariants() {
-    let correct = Library::siblings::<Store<' '>>;
+    let correct = Library::siblings::<DottedStore<' '>>;
     library_check().library(correct()).unwrap();
     for (buggy, words, steps) in [
         (
-            Library::siblings::<Store<'o'>>(),
+            Library::siblings::<DottedStore<'o'>>(),
             "by contexts = \"fresh\"",
             3,
         ),
         (
-            Library::siblings::<Store<'c'>>(),
+            Library::siblings::<DottedStore<'c'>>(),
             "Sibling preservation",
             20,
         ),
-        (Library::siblings::<Store<'l'>>(), "No lost update", 2),
-        (Library::siblings::<Store<'r'>>(), "Dominance", 4),
-        (Library::siblings::<Store<'g'>>(), "Garbage read", 1),
-        (Library::siblings::<Store<'t'>>(), "Duplicate sibling", 1),
-        (Library::siblings::<Store<'p'>>(), "Panic: too many", 3),
+        (Library::siblings::<DottedStore<'l'>>(), "No lost update", 2),
+        (Library::siblings::<DottedStore<'r'>>(), "Dominance", 4),
+        (Library::siblings::<DottedStore<'g'>>(), "Garbage read", 1),
+        (
+            Library::siblings::<DottedStore<'t'>>(),
+            "Duplicate sibling",
+            1,
+        ),
+        (
+            Library::siblings::<DottedStore<'p'>>(),
+            "Panic: too many",
+            3,
+        ),
     ] {
         assert_found(buggy, correct(), words, steps);
     }
@@ -210,10 +218,10 @@ fn bugs_of_stores_have_the_names_of_the_invariants() {
 
 /// A counter, an add-wins map, a remove-wins set or a list, computed from all operations whose past has arrived.
 #[derive(Serialize, Deserialize)]
-struct Log<const TYPE: char, const BUG: char>(String, Vec<Entry>);
+struct Log<const TYPE: char, const BUG: char>(String, Vec<LogEntry>);
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-struct Entry {
+struct LogEntry {
     id: String,
     key: String,
     value: String,
@@ -223,7 +231,7 @@ struct Entry {
 }
 
 impl<const TYPE: char, const BUG: char> Log<TYPE, BUG> {
-    fn applied(&self) -> Vec<&Entry> {
+    fn applied(&self) -> Vec<&LogEntry> {
         let ids = self.1.iter().map(|entry| entry.id.clone()).collect();
         self.1
             .iter()
@@ -233,8 +241,8 @@ impl<const TYPE: char, const BUG: char> Log<TYPE, BUG> {
 }
 
 impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
-    type Update = Entry;
-    type State = Vec<Entry>;
+    type Update = LogEntry;
+    type State = Vec<LogEntry>;
 
     fn contract() -> Contract {
         let (model, policy) = match TYPE {
@@ -275,13 +283,13 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
             value,
             ..
         }: Operation<'_>,
-    ) -> Entry {
+    ) -> LogEntry {
         let past: BTreeSet<_> = self
             .applied()
             .iter()
             .map(|entry| entry.id.clone())
             .collect();
-        let entry = Entry {
+        let entry = LogEntry {
             id: format!("{}:{}", self.0, past.len()),
             key: key.to_owned(),
             value: value.to_owned(),
@@ -298,9 +306,9 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
         entry
     }
     fn read(&self) -> impl Serialize {
-        let (all, mut latest) = (self.applied(), BTreeMap::<_, Vec<&Entry>>::new());
+        let (all, mut latest) = (self.applied(), BTreeMap::<_, Vec<&LogEntry>>::new());
         for entry in &all {
-            let supersedes = |other: &&Entry| {
+            let supersedes = |other: &&LogEntry| {
                 other.key == entry.key
                     && other.past.contains(&entry.id)
                     && (BUG != 'v' || other.is_removal)
@@ -309,7 +317,7 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
                 latest.entry(&entry.key).or_default().push(entry);
             }
         }
-        let values = |entries: &[&Entry]| {
+        let values = |entries: &[&LogEntry]| {
             entries
                 .iter()
                 .filter(|entry| !entry.is_removal)
@@ -335,7 +343,7 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
             _ => json!(values(&all)),
         }
     }
-    fn apply(&mut self, entry: Entry) {
+    fn apply(&mut self, entry: LogEntry) {
         if BUG == 'd' || self.1.iter().all(|own| own.id != entry.id) {
             self.1.push(entry);
         }
@@ -346,17 +354,17 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
         }
         self.1.sort();
     }
-    fn state(&self) -> Vec<Entry> {
+    fn state(&self) -> Vec<LogEntry> {
         self.applied().into_iter().cloned().collect()
     }
-    fn diff(&self, other: &Self) -> Vec<Entry> {
+    fn diff(&self, other: &Self) -> Vec<LogEntry> {
         let known = other.applied();
         self.state()
             .into_iter()
             .filter(|entry| !known.contains(&entry))
             .collect()
     }
-    fn merge(&mut self, mut state: Vec<Entry>) {
+    fn merge(&mut self, mut state: Vec<LogEntry>) {
         state.retain(|entry| self.1.iter().all(|own| own.id != entry.id));
         self.1.extend(state);
         self.1.sort();
@@ -476,8 +484,8 @@ fn any_bytes_are_a_script() {
     let fuzz = |library: fn() -> Library| {
         inputs().for_each(|bytes| LibraryCheck::new(library()).fuzz_input(&bytes));
     };
-    fuzz(Library::siblings::<Store<' '>>);
-    let panic = std::panic::catch_unwind(|| fuzz(Library::siblings::<Store<'r'>>));
+    fuzz(Library::siblings::<DottedStore<' '>>);
+    let panic = std::panic::catch_unwind(|| fuzz(Library::siblings::<DottedStore<'r'>>));
     assert!(
         panic
             .unwrap_err()
@@ -522,8 +530,8 @@ fn the_script_in_the_manual_replays() {
 fn kept_scripts_run_first_and_a_known_panic_is_excused() {
     let folder = crate::support::empty_folder("libraries-kept");
     let (buggy, correct) = (
-        Library::siblings::<Store<'p'>>,
-        Library::siblings::<Store<' '>>,
+        Library::siblings::<DottedStore<'p'>>,
+        Library::siblings::<DottedStore<' '>>,
     );
     let problem = library_check().library(buggy()).unwrap_err();
     std::fs::write(folder.join("panic.json"), problem.plan().unwrap()).unwrap();

@@ -18,9 +18,9 @@ use crate::{
 };
 
 /// The events of a causal history.
-type History = BTreeSet<(String, usize)>;
+type CausalHistory = BTreeSet<(String, usize)>;
 
-fn inclusion(a: &History, b: &History) -> Option<Ordering> {
+fn inclusion(a: &CausalHistory, b: &CausalHistory) -> Option<Ordering> {
     let (after, before) = (!a.is_subset(b), !b.is_subset(a));
     (!after || !before).then(|| after.cmp(&before))
 }
@@ -174,12 +174,12 @@ fn equality_agrees_with_the_order() {
 struct Register<const BUG: char> {
     node: String,
     writes: usize,
-    siblings: BTreeMap<History, String>,
+    siblings: BTreeMap<CausalHistory, String>,
 }
 
 impl<const BUG: char> SiblingStore for Register<BUG> {
-    type State = BTreeMap<History, String>;
-    type Context = History;
+    type State = BTreeMap<CausalHistory, String>;
+    type Context = CausalHistory;
 
     fn contract() -> Contract {
         let functions = [
@@ -201,13 +201,13 @@ impl<const BUG: char> SiblingStore for Register<BUG> {
             siblings: BTreeMap::new(),
         }
     }
-    fn write(&mut self, key: &str, value: Option<&str>, context: Option<History>, _: &str) {
+    fn write(&mut self, key: &str, value: Option<&str>, context: Option<CausalHistory>, _: &str) {
         self.writes += 1;
         let mut clock = context.unwrap_or_default();
         clock.insert((self.node.clone(), self.writes));
         self.merge(key, [(clock, value.unwrap().to_owned())].into());
     }
-    fn reconcile(&mut self, key: &str, value: &str, contexts: Vec<History>, client: &str) {
+    fn reconcile(&mut self, key: &str, value: &str, contexts: Vec<CausalHistory>, client: &str) {
         let used = contexts
             .into_iter()
             .take(if BUG == 'f' { 1 } else { usize::MAX });
@@ -227,10 +227,10 @@ impl<const BUG: char> SiblingStore for Register<BUG> {
             }
         }
     }
-    fn context(&self, _: &str) -> History {
+    fn context(&self, _: &str) -> CausalHistory {
         self.siblings.keys().flatten().cloned().collect()
     }
-    fn clock_of(&self, key: &str, value: &str) -> History {
+    fn clock_of(&self, key: &str, value: &str) -> CausalHistory {
         let (clock, _) = self.siblings.iter().find(|(_, own)| *own == value).unwrap();
         match BUG {
             'k' => self.context(key),
@@ -238,7 +238,7 @@ impl<const BUG: char> SiblingStore for Register<BUG> {
             _ => clock.clone(),
         }
     }
-    fn compare(a: &History, b: &History) -> Option<Ordering> {
+    fn compare(a: &CausalHistory, b: &CausalHistory) -> Option<Ordering> {
         inclusion(a, b)
     }
 }

@@ -120,9 +120,9 @@ fn a_program_is_held_to_an_isolation_level_and_may_fail() {
 
 /// A map that never tells others what it has.
 #[derive(Clone)]
-struct Isolated(DottedMap);
+struct IsolatedMap(DottedMap);
 
-impl Replica for Isolated {
+impl Replica for IsolatedMap {
     type Context = <DottedMap as Replica>::Context;
 
     fn new(node: &str) -> Self {
@@ -144,14 +144,14 @@ fn replicas_that_do_not_merge_are_right_alone_and_wrong_together() {
         Check::new()
             .nodes(1)
             .runs(50)
-            .replicas::<Isolated>()
+            .replicas::<IsolatedMap>()
             .is_ok()
     );
     assert!(
         Check::new()
             .nodes(2)
             .runs(50)
-            .replicas::<Isolated>()
+            .replicas::<IsolatedMap>()
             .is_err()
     );
 }
@@ -168,10 +168,12 @@ fn a_cluster_of_registers_is_checked() {
 #[test]
 fn a_users_node_responds_with_register_answers() {
     let check = || Check::new().runs(100);
-    let held = check().registers::<register_node::Node<true>>().unwrap();
+    let held = check()
+        .registers::<register_node::RegisterNode<true>>()
+        .unwrap();
     assert!(held.outcomes[&Outcome::Valid] > 0);
     let problem = check()
-        .registers::<register_node::Node<false>>()
+        .registers::<register_node::RegisterNode<false>>()
         .unwrap_err();
     assert!(problem.to_string().contains("linearizability"), "{problem}");
 }

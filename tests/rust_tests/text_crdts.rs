@@ -13,16 +13,16 @@ use crate::{
 };
 
 /// The ids of a character's ancestors in the tree of an RGA, and its own.
-type Place = Vec<Reverse<(usize, u8)>>;
+type TreePath = Vec<Reverse<(usize, u8)>>;
 
 #[derive(Clone, Default)]
 struct Changes {
-    inserted: BTreeSet<(Place, char)>,
-    removed: BTreeSet<Place>,
+    inserted: BTreeSet<(TreePath, char)>,
+    removed: BTreeSet<TreePath>,
 }
 
 /// Its positions count units of so many bits.
-struct Text<const BUG: char, const BITS: u8 = 32> {
+struct RgaText<const BUG: char, const BITS: u8 = 32> {
     node: u8,
     all: Changes,
     versions: Vec<Changes>,
@@ -33,7 +33,7 @@ impl Changes {
         self.inserted.extend(other.inserted);
         self.removed.extend(other.removed);
     }
-    fn visible(&self) -> impl Iterator<Item = &(Place, char)> {
+    fn visible(&self) -> impl Iterator<Item = &(TreePath, char)> {
         self.inserted
             .iter()
             .filter(|(place, _)| !self.removed.contains(place))
@@ -43,7 +43,7 @@ impl Changes {
     }
 }
 
-impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
+impl<const BUG: char, const BITS: u8> Crdt for RgaText<BUG, BITS> {
     type Update = Changes;
     type State = Changes;
 
@@ -75,7 +75,7 @@ impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
     }
     fn update(&mut self, splice: Operation<'_>) -> Changes {
         let mut update = Changes::default();
-        let mut parent = Place::new();
+        let mut parent = TreePath::new();
         let mut offset = 0;
         for (place, letter) in self.all.visible() {
             if offset < splice.n {
@@ -146,15 +146,15 @@ impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
 #[test]
 fn a_correct_text_is_valid_in_every_unit() {
     let statistics = library_check()
-        .library(Library::crdt::<Text<' '>>())
+        .library(Library::crdt::<RgaText<' '>>())
         .unwrap();
     assert_eq!(
         (statistics.complete_scope(), statistics.untracked),
         (Some(2), 0)
     );
     for library in [
-        Library::crdt::<Text<' ', 8>>(),
-        Library::crdt::<Text<' ', 16>>(),
+        Library::crdt::<RgaText<' ', 8>>(),
+        Library::crdt::<RgaText<' ', 16>>(),
     ] {
         assert_eq!(
             library_check()
@@ -172,18 +172,18 @@ fn a_correct_text_is_valid_in_every_unit() {
 fn units_transactions_and_versions_are_checked() {
     for (buggy, words, steps) in [
         (
-            Library::crdt::<Text<'u', 16>>(),
+            Library::crdt::<RgaText<'u', 16>>(),
             "by values = \"distinct\"",
             3,
         ),
-        (Library::crdt::<Text<'i'>>(), "splice(", 5),
-        (Library::crdt::<Text<'t'>>(), "transaction([splice(", 4),
-        (Library::crdt::<Text<'v'>>(), "Earlier version", 4),
-        (Library::crdt::<Text<'e'>>(), "Local effect", 7),
-        (Library::crdt::<Text<'w'>>(), "Local effect", 9),
-        (Library::crdt::<Text<'l'>>(), "Local effect", 1),
-        (Library::crdt::<Text<'d'>>(), "Local effect", 2),
+        (Library::crdt::<RgaText<'i'>>(), "splice(", 5),
+        (Library::crdt::<RgaText<'t'>>(), "transaction([splice(", 4),
+        (Library::crdt::<RgaText<'v'>>(), "Earlier version", 4),
+        (Library::crdt::<RgaText<'e'>>(), "Local effect", 7),
+        (Library::crdt::<RgaText<'w'>>(), "Local effect", 9),
+        (Library::crdt::<RgaText<'l'>>(), "Local effect", 1),
+        (Library::crdt::<RgaText<'d'>>(), "Local effect", 2),
     ] {
-        assert_found(buggy, Library::crdt::<Text<' '>>(), words, steps);
+        assert_found(buggy, Library::crdt::<RgaText<' '>>(), words, steps);
     }
 }

@@ -14,7 +14,7 @@ use crate::support::{
 };
 
 #[derive(Clone, Copy)]
-struct Operation {
+struct RegisterCall {
     is_read: bool,
     value: Option<u64>,
     expected: Option<u64>,
@@ -23,16 +23,16 @@ struct Operation {
 }
 
 /// Operations that overlap their neighbours. Violation 0 is none.
-fn history(seed: u64, violation: u64) -> Vec<Operation> {
+fn history(seed: u64, violation: u64) -> Vec<RegisterCall> {
     let (mut random, mut held, mut all) =
         (Random::new(seed, Purpose::Operations), None, Vec::new());
-    let read = |value| Operation {
+    let read = |value| RegisterCall {
         is_read: true,
         value,
         expected: None,
         status: 0,
     };
-    let write = |value, expected, status| Operation {
+    let write = |value, expected, status| RegisterCall {
         is_read: false,
         value: Some(value),
         expected,
@@ -49,7 +49,7 @@ fn history(seed: u64, violation: u64) -> Vec<Operation> {
             random.below(2) == 0,
         );
         all.push(if is_read {
-            Operation {
+            RegisterCall {
                 status,
                 ..read(held.filter(|_| status == 0))
             }
@@ -81,7 +81,7 @@ fn history(seed: u64, violation: u64) -> Vec<Operation> {
 
 const SPELLINGS: usize = 16;
 
-fn spelt(operations: &[Operation], spelling: usize) -> String {
+fn spelt(operations: &[RegisterCall], spelling: usize) -> String {
     let mut text = match spelling {
         8.. => format!(
             "client;method;key;value;expected;{};start;end\n",
@@ -92,7 +92,7 @@ fn spelt(operations: &[Operation], spelling: usize) -> String {
     let mut events = Vec::new();
     for (
         client,
-        &Operation {
+        &RegisterCall {
             is_read,
             value,
             expected,

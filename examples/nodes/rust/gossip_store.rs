@@ -49,13 +49,13 @@ fn merge(mine: &[Sibling], theirs: &[Sibling]) -> Vec<Sibling> {
 }
 
 #[derive(Default)]
-struct Node {
+struct GossipNode {
     name: String,
     peers: Vec<String>,
     store: BTreeMap<String, Vec<Sibling>>,
 }
 
-impl Node {
+impl GossipNode {
     /// Handles a request. Returns the body of the answer, or null for no answer.
     fn handle(&mut self, src: &str, body: &Value) -> Value {
         let key = body["key"].as_str().unwrap_or_default();
@@ -123,7 +123,7 @@ fn main() -> io::Result<()> {
             .map_while(Result::ok)
             .try_for_each(|line| sender.send(line))
     });
-    let mut node = Node::default();
+    let mut node = GossipNode::default();
     let mut due = next(period);
     loop {
         match lines.recv_timeout(due.saturating_duration_since(Instant::now())) {

@@ -46,14 +46,14 @@ fn field<T: DeserializeOwned>(body: &Value, name: &str) -> Result<T, Refusal> {
 }
 
 #[derive(Default)]
-struct Node {
+struct VcNode {
     name: String,
     peers: Vec<String>,
     store: BTreeMap<String, Vec<Sibling>>,
     outbox: Vec<Value>,
 }
 
-impl Node {
+impl VcNode {
     /// Handles a request. Returns the body of the answer, or null for no answer.
     fn handle(&mut self, src: &str, body: &Value) -> Result<Value, Refusal> {
         match body["type"].as_str().unwrap_or_default() {
@@ -126,7 +126,7 @@ impl Node {
 }
 
 fn main() -> io::Result<()> {
-    let mut node = Node::default();
+    let mut node = VcNode::default();
     let mut next_msg_id = 0;
     for line in io::stdin().lock().split(b'\n') {
         let message: Value = serde_json::from_slice(&line?).unwrap_or_default();

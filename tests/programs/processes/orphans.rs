@@ -48,7 +48,7 @@ if end == "stays":
 "#;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum End {
+enum RunEnding {
     Normal,
     NodeFails,
     /// A violation is found and shrunk.
@@ -63,7 +63,7 @@ enum End {
     KillAtStart,
 }
 
-impl End {
+impl RunEnding {
     const ALL: [Self; 10] = [
         Self::Normal,
         Self::NodeFails,
@@ -114,7 +114,7 @@ fn alive(token: &str) -> Vec<String> {
         .collect()
 }
 
-fn start(folder: &PathBuf, token: &str, end: End, time: &str, seed: u64) -> Child {
+fn start(folder: &PathBuf, token: &str, end: RunEnding, time: &str, seed: u64) -> Child {
     let _ = fs::remove_dir_all(folder);
     fs::create_dir_all(folder).unwrap();
     fs::write(folder.join("node.py"), NODE).unwrap();
@@ -141,17 +141,16 @@ fn start(folder: &PathBuf, token: &str, end: End, time: &str, seed: u64) -> Chil
 }
 
 /// Whether the harness has reached the point at which it is to be ended.
-fn is_there(folder: &Path, token: &str, end: End) -> bool {
+fn is_there(folder: &Path, token: &str, end: RunEnding) -> bool {
     // The token alone would also match the harness.
     let sleepers = || alive(&format!("3600.{token}")).len();
     match end {
-        End::InterruptAtStart | End::KillAtStart => sleepers() > 0,
+        RunEnding::InterruptAtStart | RunEnding::KillAtStart => sleepers() > 0,
         // This file is saved before shrinking begins.
-        End::InterruptWhileShrinking => {
-            fs::read_dir(folder.join("sibcheck-results")).is_ok_and(|mut found| {
+        RunEnding::InterruptWhileShrinking => fs::read_dir(folder.join("sibcheck-results"))
+            .is_ok_and(|mut found| {
                 found.any(|entry| entry.is_ok_and(|entry| entry.path().join("plan.json").exists()))
-            })
-        }
+            }),
         // Two nodes with three or four sleepers each are running, so the harness is in the middle of its
         // work.
         _ => sleepers() >= 8,
@@ -159,7 +158,7 @@ fn is_there(folder: &Path, token: &str, end: End) -> bool {
 }
 
 /// Does one run, and returns the processes that are left after two seconds.
-fn left_over(end: End, time: &str, seed: u64) -> Vec<String> {
+fn left_over(end: RunEnding, time: &str, seed: u64) -> Vec<String> {
     static RUNS: AtomicU32 = AtomicU32::new(0);
     let number = RUNS.fetch_add(1, Ordering::Relaxed);
     let token = format!("{:07}{number:06}", std::process::id());
@@ -198,7 +197,7 @@ fn do_runs(time: &str, first: u64, each: u64) {
     if !have("python3") || !have("setsid") {
         return;
     }
-    let ends: Vec<(u64, End)> = (0..).zip(End::ALL).collect();
+    let ends: Vec<(u64, RunEnding)> = (0..).zip(RunEnding::ALL).collect();
     of_each(&ends, |&(position, end)| {
         let seeds = first + position * each..first + (position + 1) * each;
         let left: Vec<String> = seeds.flat_map(|seed| left_over(end, time, seed)).collect();

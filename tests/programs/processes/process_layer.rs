@@ -62,13 +62,13 @@ impl Drop for Scratch {
     }
 }
 
-struct Node {
+struct TestProcess {
     process: Process,
     out: Vec<Line>,
     scratch: Scratch,
 }
 
-impl Node {
+impl TestProcess {
     fn start(argv: &[&str]) -> Option<Self> {
         if !supported() {
             crate::support::skip("/proc");
@@ -169,7 +169,7 @@ for line in sys.stdin:
 
 #[test]
 fn echo_answers_at_once() {
-    let Some(mut node) = Node::python(ECHO) else {
+    let Some(mut node) = TestProcess::python(ECHO) else {
         return;
     };
     for number in 0..1000 {
@@ -180,7 +180,8 @@ fn echo_answers_at_once() {
 
 #[test]
 fn the_data_folder_is_the_working_folder() {
-    let Some(mut node) = Node::sh("while read x; do pwd; echo $SIBCHECK_DATA_DIR; done") else {
+    let Some(mut node) = TestProcess::sh("while read x; do pwd; echo $SIBCHECK_DATA_DIR; done")
+    else {
         return;
     };
     let folder = node.scratch.0.join("data").to_string_lossy().into_owned();
@@ -189,7 +190,8 @@ fn the_data_folder_is_the_working_folder() {
 
 #[test]
 fn carriage_returns_and_empty_lines() {
-    let Some(mut node) = Node::sh(r"while read x; do printf 'a\r\n\nb\r\nhalf'; done") else {
+    let Some(mut node) = TestProcess::sh(r"while read x; do printf 'a\r\n\nb\r\nhalf'; done")
+    else {
         return;
     };
     node.answers("x", &["a", "", "b"]);
@@ -198,7 +200,7 @@ fn carriage_returns_and_empty_lines() {
 
 #[test]
 fn silence_is_rest() {
-    let Some(mut node) = Node::python("import sys\nfor line in sys.stdin: pass") else {
+    let Some(mut node) = TestProcess::python("import sys\nfor line in sys.stdin: pass") else {
         return;
     };
     for _ in 0..200 {
@@ -208,7 +210,8 @@ fn silence_is_rest() {
 
 #[test]
 fn a_partial_line_at_exit_is_handed_over() {
-    let Some(mut node) = Node::sh(r"read x; echo full; printf part; echo why >&2; exit 3") else {
+    let Some(mut node) = TestProcess::sh(r"read x; echo full; printf part; echo why >&2; exit 3")
+    else {
         return;
     };
     let error = node.process.deliver("x", &mut node.out).expect_err("died");
@@ -253,7 +256,7 @@ for number, line in enumerate(sys.stdin):
     print(line, end='', flush=True)
 "
         );
-        let Some(mut node) = Node::python(&program) else {
+        let Some(mut node) = TestProcess::python(&program) else {
             return;
         };
         node.answers("1", &["1"]);
@@ -281,13 +284,13 @@ for number, line in enumerate(sys.stdin):
 
 #[test]
 fn death_between_requests_is_noticed() {
-    let Some(mut node) = Node::sh("sleep 0.05") else {
+    let Some(mut node) = TestProcess::sh("sleep 0.05") else {
         return;
     };
     let error = node.process.wait(SOON, &mut node.out).expect_err("died");
     assert!(matches!(error, ExternalError::Died { .. }), "{error}");
 
-    let Some(mut node) = Node::sh("sleep 0.05") else {
+    let Some(mut node) = TestProcess::sh("sleep 0.05") else {
         return;
     };
     sleep(Duration::from_millis(200));
@@ -327,7 +330,7 @@ fn closed_pipes_of_a_living_program_are_named() {
 #[test]
 fn ten_thousand_lines_while_the_input_is_full() {
     // The program writes 10,000 lines without reading, while it is sent more than a pipe holds.
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import sys
 while True:
@@ -368,7 +371,7 @@ while True:
 /// it answers.
 #[test]
 fn rest_before_the_input_was_read_is_none_after_it() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import os, sys, time
 while True:
@@ -393,7 +396,7 @@ while True:
 
 #[test]
 fn input_that_is_never_read_is_told() {
-    let Some(mut node) = Node::sh("sleep 60") else {
+    let Some(mut node) = TestProcess::sh("sleep 60") else {
         return;
     };
     node.process.set_patience(Duration::from_millis(50));
@@ -427,7 +430,7 @@ for line in sys.stdin: work.put(line)
 #[test]
 fn work_handed_to_threads_is_awaited() {
     for threads in ["1", "8"] {
-        let Some(mut node) = Node::python(&WORKER.replace("THREADS", threads)) else {
+        let Some(mut node) = TestProcess::python(&WORKER.replace("THREADS", threads)) else {
             return;
         };
         for number in 0..300 {
@@ -439,7 +442,7 @@ fn work_handed_to_threads_is_awaited() {
 
 #[test]
 fn a_thread_for_each_request_is_awaited() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import sys, threading
 def answer(line, depth):
@@ -459,7 +462,7 @@ for line in sys.stdin: threading.Thread(target=answer, args=(line, 3)).start()
 
 #[test]
 fn work_handed_to_a_subprocess_is_awaited() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import sys, subprocess, threading
 helper = '''
@@ -490,7 +493,7 @@ fn a_process_for_each_request_is_awaited() {
         "while read x; do sh -c \"(sh -c 'sh -c \\\"echo $x\\\"' &)\"; done",
     ];
     for program in programs {
-        let Some(mut node) = Node::sh(program) else {
+        let Some(mut node) = TestProcess::sh(program) else {
             return;
         };
         for number in 0..100 {
@@ -502,7 +505,7 @@ fn a_process_for_each_request_is_awaited() {
 
 #[test]
 fn orphans_in_sessions_of_their_own_are_awaited() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import os, sys
 while True:
@@ -526,7 +529,7 @@ while True:
 
 #[test]
 fn unawaited_zombies_do_not_hinder_rest() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import os, sys
 while True:
@@ -545,7 +548,7 @@ while True:
 
 #[test]
 fn a_program_whose_first_thread_ended_is_awaited() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import sys, threading, ctypes
 def worker():
@@ -566,7 +569,7 @@ ctypes.CDLL(None).pthread_exit(None)
 
 #[test]
 fn a_worker_that_sleeps_looks_idle_and_waiting_finds_its_answer() {
-    let Some(mut node) = Node::python(
+    let Some(mut node) = TestProcess::python(
         "
 import sys, time, threading
 def answer(line):
@@ -610,7 +613,7 @@ fn waiting_ends_at_once_if_it_is_in_vain() {
         (connected, WaitOutcome::Silent),
         (alarm, WaitOutcome::Silent),
     ] {
-        let Some(mut node) = Node::python(&python(before)) else {
+        let Some(mut node) = TestProcess::python(&python(before)) else {
             return;
         };
         node.answers("x", &["x"]);
@@ -626,7 +629,7 @@ fn waiting_ends_at_once_if_it_is_in_vain() {
             WaitOutcome::Silent,
         ),
     ] {
-        let Some(mut node) = Node::sh(script) else {
+        let Some(mut node) = TestProcess::sh(script) else {
             return;
         };
         node.answers("x", &["x"]);
@@ -637,7 +640,8 @@ fn waiting_ends_at_once_if_it_is_in_vain() {
 
 #[test]
 fn a_spinning_thread_is_recognised_and_its_answers_still_come() {
-    let Some(mut node) = Node::sh("read x; while :; do :; done & while read x; do echo $x; done")
+    let Some(mut node) =
+        TestProcess::sh("read x; while :; do :; done & while read x; do echo $x; done")
     else {
         return;
     };
@@ -666,7 +670,7 @@ fn storms_end_in_an_error() {
         lines: 100_000,
         ..Limits::default()
     };
-    let Some(mut node) = Node::sh("read x; yes") else {
+    let Some(mut node) = TestProcess::sh("read x; yes") else {
         return;
     };
     node.process.set_limits(limits);
@@ -681,7 +685,7 @@ fn storms_end_in_an_error() {
     assert_eq!(node.out.len(), 100_000);
     assert!(node.process.kill().killed);
 
-    let Some(mut node) = Node::sh("read x; yes | tr -d '\\n'") else {
+    let Some(mut node) = TestProcess::sh("read x; yes | tr -d '\\n'") else {
         return;
     };
     let error = node.process.deliver("x", &mut node.out).expect_err("storm");
@@ -690,7 +694,7 @@ fn storms_end_in_an_error() {
 
 #[test]
 fn a_storm_within_the_limits_ends_with_the_patience() {
-    let Some(mut node) = Node::sh("read x; while :; do echo storm; done") else {
+    let Some(mut node) = TestProcess::sh("read x; while :; do echo storm; done") else {
         return;
     };
     node.process.set_patience(Duration::from_millis(50));
@@ -701,7 +705,7 @@ fn a_storm_within_the_limits_ends_with_the_patience() {
 
 #[test]
 fn pausing_holds_answers_back() {
-    let Some(mut node) = Node::python(ECHO) else {
+    let Some(mut node) = TestProcess::python(ECHO) else {
         return;
     };
     for round in 0..20 {
@@ -722,7 +726,7 @@ fn pausing_holds_answers_back() {
 
 #[test]
 fn a_paused_program_takes_more_than_a_pipe_holds() {
-    let Some(mut node) = Node::python(ECHO) else {
+    let Some(mut node) = TestProcess::python(ECHO) else {
         return;
     };
     node.process.pause().expect("pause");
@@ -750,7 +754,7 @@ outside = subprocess.Popen(['sleep', '60'], start_new_session=True)
 for line in sys.stdin: print(inside.pid, outside.pid, flush=True)
 ";
 
-fn family(node: &mut Node) -> Vec<u32> {
+fn family(node: &mut TestProcess) -> Vec<u32> {
     assert_eq!(
         node.process.deliver("x", &mut node.out).expect("deliver"),
         Idle::Reached
@@ -767,7 +771,7 @@ fn family(node: &mut Node) -> Vec<u32> {
 
 #[test]
 fn dropping_kills_all_descendants() {
-    let Some(mut node) = Node::python(FAMILY) else {
+    let Some(mut node) = TestProcess::python(FAMILY) else {
         return;
     };
     let family = family(&mut node);
@@ -777,7 +781,7 @@ fn dropping_kills_all_descendants() {
 
 #[test]
 fn descendants_end_with_a_program_that_dies() {
-    let Some(mut node) = Node::python(FAMILY) else {
+    let Some(mut node) = TestProcess::python(FAMILY) else {
         return;
     };
     let family = family(&mut node);
@@ -792,7 +796,8 @@ fn descendants_end_with_a_program_that_dies() {
 
 #[test]
 fn stopping_is_graceful_then_not() {
-    let Some(mut node) = Node::python(&format!("{ECHO}\nprint('bye', end='')\nsys.exit(7)")) else {
+    let Some(mut node) = TestProcess::python(&format!("{ECHO}\nprint('bye', end='')\nsys.exit(7)"))
+    else {
         return;
     };
     let ended = node.process.stop(SOON, &mut node.out);
@@ -802,7 +807,7 @@ fn stopping_is_graceful_then_not() {
     );
     assert_eq!(node.texts(), ["bye"]);
 
-    let Some(mut node) = Node::sh("while read x; do :; done; sleep 60") else {
+    let Some(mut node) = TestProcess::sh("while read x; do :; done; sleep 60") else {
         return;
     };
     let start = Instant::now();
@@ -813,7 +818,7 @@ fn stopping_is_graceful_then_not() {
 
 #[test]
 fn stopping_a_program_whose_output_is_full() {
-    let Some(mut node) = Node::sh("while read x; do :; done; seq 100000") else {
+    let Some(mut node) = TestProcess::sh("while read x; do :; done; seq 100000") else {
         return;
     };
     let ended = node.process.stop(SOON, &mut node.out);
@@ -881,10 +886,10 @@ fn a_guard_without_its_parent_executes_nothing() {
 }
 
 fn stress(burners: u32, deliveries: u64) {
-    let Some(mut node) = Node::python(ECHO) else {
+    let Some(mut node) = TestProcess::python(ECHO) else {
         return;
     };
-    let Some(mut threads) = Node::python(&WORKER.replace("THREADS", "4")) else {
+    let Some(mut threads) = TestProcess::python(&WORKER.replace("THREADS", "4")) else {
         return;
     };
     let _burners = Burners::new(burners);
@@ -920,10 +925,10 @@ fn no_answer_is_missed_in_many() {
 
 #[test]
 fn no_answer_is_missed_while_processes_come_and_go() {
-    let Some(mut node) = Node::python(ECHO) else {
+    let Some(mut node) = TestProcess::python(ECHO) else {
         return;
     };
-    let Some(mut children) = Node::sh("while read x; do sh -c \"echo $x\" & done") else {
+    let Some(mut children) = TestProcess::sh("while read x; do sh -c \"echo $x\" & done") else {
         return;
     };
     let mut churn = Command::new("sh")

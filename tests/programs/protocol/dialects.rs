@@ -35,9 +35,9 @@ impl CommandOutput {
 }
 
 /// An empty folder of the test's own, in which `sibcheck` is run.
-struct Place(PathBuf);
+struct TestFolder(PathBuf);
 
-impl Place {
+impl TestFolder {
     fn new(name: &str) -> Self {
         Self(support::empty_folder(&format!("dialects-{name}")))
     }
@@ -80,7 +80,7 @@ fn a_correct_kv_store_holds_and_its_dialect_is_found_out() {
     let Some(bin) = node("kv_store.py") else {
         return;
     };
-    let place = Place::new("kv");
+    let place = TestFolder::new("kv");
     let output = place.check(&bin, &["--runs", "3", "--nodes", "1"]).expect(
         0,
         &[
@@ -104,7 +104,7 @@ fn a_read_of_no_such_key_tells_the_dialect_and_that_there_is_nothing() {
     let Some(bin) = node("kv_store.py --no-such-key") else {
         return;
     };
-    let place = Place::new("kv-none");
+    let place = TestFolder::new("kv-none");
     let output = place.check(&bin, &["--runs", "1", "--save-first"]);
     output.expect(0, &["VALID", "(dialect kv)"]);
     let operations = place.operations();
@@ -123,7 +123,7 @@ fn faulty_kv_stores_are_caught_by_default() {
         let Some(bin) = node(&format!("kv_store.py {fault}")) else {
             return;
         };
-        let place = Place::new(name);
+        let place = TestFolder::new(name);
         place
             .check(&bin, &SHRINK_FULLY)
             .expect(1, &[word, "failed in run 1"]);
@@ -149,7 +149,7 @@ fn a_put_refused_in_any_way_was_not_carried_out() {
         let Some(bin) = node(&format!("kv_store.py --refuse {status}")) else {
             return;
         };
-        let place = Place::new(name);
+        let place = TestFolder::new(name);
         place
             .check(&bin, &["--runs", "1", "--save-first"])
             .expect(0, &["VALID"]);
@@ -163,7 +163,7 @@ fn a_put_refused_in_any_way_was_not_carried_out() {
     let Some(bin) = node("kv_store.py --refuse perhaps") else {
         return;
     };
-    Place::new("kv-perhaps")
+    TestFolder::new("kv-perhaps")
         .check(&bin, &["--runs", "1", "--shrink-for", "0s"])
         .expect(4, &["its \"status\" is \"perhaps\"", "its response to kv_"]);
 }
@@ -173,7 +173,7 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
     let Some(bin) = node("mv_store.py") else {
         return;
     };
-    let place = Place::new("mv");
+    let place = TestFolder::new("mv");
     place.check(&bin, &["--runs", "3", "--nodes", "1"]).expect(
         0,
         &[
@@ -230,7 +230,7 @@ fn faulty_mv_stores_are_caught() {
         let Some(bin) = node(&format!("mv_store.py {fault}")) else {
             return;
         };
-        let place = Place::new(name);
+        let place = TestFolder::new(name);
         let flags = ["--nodes", nodes, "--shrink-for", "0s"];
         place.check(&bin, &flags).expect(1, &[word]);
         let plan = "sibcheck-results/program-seed-1/plan.json";
@@ -249,7 +249,7 @@ fn a_described_dialect_gives_the_history_of_the_built_in_one() {
         &[("vc", vc, "1"), ("dvv", dvv, "3")],
         |(name, bin, nodes)| {
             let run = |dialect: &str, folder: String| {
-                let place = Place::new(&folder);
+                let place = TestFolder::new(&folder);
                 let flags = [
                     "--dialect",
                     dialect,
@@ -293,7 +293,7 @@ fn clocks_are_read_and_sent_back_in_the_form_of_the_node() {
         };
         let brief = ["--runs", "3", "--all-faults-at-once", "--leave-out", "all"];
         let flags = [&["--dialect", dialect, "--nodes", nodes], &brief[..]].concat();
-        let place = Place::new(&format!("{dialect}-{form}"));
+        let place = TestFolder::new(&format!("{dialect}-{form}"));
         place.check(&bin, &flags).expect(0, words);
     });
 }
@@ -304,7 +304,7 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
         let Some(bin) = node(&format!("clock_forms.py {dialect} opaque")) else {
             return;
         };
-        let place = Place::new(&format!("opaque-{dialect}"));
+        let place = TestFolder::new(&format!("opaque-{dialect}"));
         let flags = [
             "--dialect",
             dialect,
@@ -341,7 +341,7 @@ fn a_made_up_dialect_with_deletes_is_checked_and_its_plan_replayed_without_the_f
     ) else {
         return;
     };
-    let place = Place::new("basket");
+    let place = TestFolder::new("basket");
     fs::copy(file("basket.toml"), place.0.join("basket.toml")).unwrap();
     let dialect = ["--dialect", "basket.toml"];
     // Enough runs for clients of every habit.
@@ -385,7 +385,7 @@ fn tombstones_are_shown_where_the_file_says_so() {
     let Some(bin) = node("basket_store.py --show-deleted") else {
         return;
     };
-    let place = Place::new("tombstones");
+    let place = TestFolder::new("tombstones");
     let text = fs::read_to_string(file("basket.toml")).unwrap();
     let shown = text
         .replace("value = \"/0\"", "tombstone = \"/2\"\nvalue = \"/0\"")
@@ -432,7 +432,7 @@ fn tombstones_may_be_removed_where_the_file_says_so() {
     let Some(bin) = node("basket_store.py --show-deleted --reap-deleted") else {
         return;
     };
-    let place = Place::new("reaped");
+    let place = TestFolder::new("reaped");
     let text = fs::read_to_string(file("basket.toml")).unwrap();
     let shown = text
         .replace("value = \"/0\"", "tombstone = \"/2\"\nvalue = \"/0\"")
@@ -463,7 +463,7 @@ fn tombstones_may_be_removed_where_the_file_says_so() {
 
 #[test]
 fn mistakes_in_a_dialect_are_told_with_file_place_and_remedy() {
-    let place = Place::new("mistakes");
+    let place = TestFolder::new("mistakes");
     let text = fs::read_to_string(file("vc.toml")).unwrap();
     let cases = [
         (
@@ -501,7 +501,7 @@ fn mistakes_in_a_dialect_are_told_with_file_place_and_remedy() {
 #[test]
 fn a_program_of_no_dialect_is_told_what_was_tried() {
     let Some(_) = node("") else { return };
-    let place = Place::new("unknown");
+    let place = TestFolder::new("unknown");
     let node = "import json, sys\nfor line in sys.stdin:\n    m = json.loads(line); b = m['body']\n    r = {'type': 'init_ok'} if b['type'] == 'init' else {'type': 'error', 'code': 10, 'text': 'what?'}\n    print(json.dumps({'src': m['dest'], 'dest': m['src'], 'body': {**r, 'in_reply_to': b['msg_id']}}), flush=True)\n";
     fs::write(place.0.join("node.py"), node).unwrap();
     let tried = [

@@ -68,7 +68,7 @@ export default {
 };
 "#;
 
-struct Subject {
+struct SubjectFlags {
     name: &'static str,
     /// The flags of `keep` and `replay`.
     selection: &'static str,
@@ -80,22 +80,22 @@ struct Subject {
     can_be_fixed: bool,
 }
 
-const SUBJECTS: [Subject; 3] = [
-    Subject {
+const SUBJECTS: [SubjectFlags; 3] = [
+    SubjectFlags {
         name: "store",
         selection: "",
         buggy: "--store faulty:last-writer-wins",
         correct: "--store dotted",
         can_be_fixed: false,
     },
-    Subject {
+    SubjectFlags {
         name: "program",
         selection: "--bin 'sh node.sh'",
         buggy: "--bin 'sh node.sh' --dialect vc --nodes 1 --ops 30 --faults none --time lockstep --leave-out all",
         correct: "--bin 'sh node.sh' --dialect vc --nodes 1 --ops 30 --faults none --time lockstep --leave-out all",
         can_be_fixed: true,
     },
-    Subject {
+    SubjectFlags {
         name: "library",
         selection: "--library clock.py",
         buggy: "--library clock.py",
@@ -126,7 +126,7 @@ fn subjects_project(name: &str) -> PathBuf {
     folder
 }
 
-fn for_each_subject(promise: &str, test: impl Fn(&Subject, &Path) + Sync) {
+fn for_each_subject(promise: &str, test: impl Fn(&SubjectFlags, &Path) + Sync) {
     if have("python3") {
         of_each(&SUBJECTS, |subject| {
             test(
@@ -294,7 +294,7 @@ fn a_finding_is_reported_if_it_cannot_be_saved() {
 #[test]
 fn kept_failures_run_first_in_every_format() {
     for_each_subject("kept", |subject, folder| {
-        let Subject {
+        let SubjectFlags {
             selection, buggy, ..
         } = subject;
         let finding = saved(&report(

@@ -36,14 +36,14 @@ for line in sys.stdin:
     say(m["src"], r)
 "#;
 
-struct Checked {
+struct FinishedCheck {
     folder: PathBuf,
     output: Output,
     report: String,
 }
 
 /// Checks a node that is given as text. Returns `None` without Python.
-fn check_source(name: &str, node: &str, flags: &[&str]) -> Option<Checked> {
+fn check_source(name: &str, node: &str, flags: &[&str]) -> Option<FinishedCheck> {
     if !have("python3") {
         return None;
     }
@@ -52,7 +52,7 @@ fn check_source(name: &str, node: &str, flags: &[&str]) -> Option<Checked> {
     let check = [&CHECK_NODE[..], &["1"], flags].concat();
     let output = sibcheck(&folder, &check).output().unwrap();
     let report = String::from_utf8_lossy(&output.stdout).into_owned();
-    Some(Checked {
+    Some(FinishedCheck {
         folder,
         output,
         report,
@@ -76,7 +76,7 @@ fn a_correct_node_holds_in_real_time() {
         &["--nodes", "1", "--faults", faults, "--verbose"],
     ]
     .concat();
-    let Some(Checked { output, report, .. }) = check_source("correct", &node, &flags) else {
+    let Some(FinishedCheck { output, report, .. }) = check_source("correct", &node, &flags) else {
         return;
     };
     assert_eq!(output.status.code(), Some(0), "{report}");
@@ -107,7 +107,7 @@ fn a_faulty_node_is_caught_in_real_time() {
         "5s",
         "--verbose",
     ];
-    let Some(Checked {
+    let Some(FinishedCheck {
         output,
         report,
         folder,
@@ -136,7 +136,7 @@ fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
         "none",
         "--verbose",
     ];
-    let Some(Checked {
+    let Some(FinishedCheck {
         output,
         report,
         folder,
@@ -206,7 +206,7 @@ fn answers_that_a_timer_delays_come_in_time() {
     let flags = [
         "--time", "real", "--ops", "30", "--runs", "1", "--faults", "none", "--format", "json",
     ];
-    let Some(Checked { output, report, .. }) = check_source("timer", &node, &flags) else {
+    let Some(FinishedCheck { output, report, .. }) = check_source("timer", &node, &flags) else {
         return;
     };
     assert_eq!(output.status.code(), Some(0), "{report}");
@@ -223,7 +223,7 @@ fn a_node_that_dies_or_stays_silent_in_real_time_is_told() {
         "    if b.get(\"msg_id\", 0) > 9: sys.exit(3)\n    say(m",
     );
     let flags = ["--time", "real", "--shrink-for", "0s"];
-    let Some(Checked { output, report, .. }) = check_source("dies", &node, &flags) else {
+    let Some(FinishedCheck { output, report, .. }) = check_source("dies", &node, &flags) else {
         return;
     };
     assert_eq!(output.status.code(), Some(4), "{report}");
@@ -235,7 +235,7 @@ fn what_is_kept_of_a_violation_tells_the_whole_story() {
     let node = NODE
         .replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]")
         .replace("# BEFORE", "print('I am up', file=sys.stderr)");
-    let Some(Checked { report, folder, .. }) =
+    let Some(FinishedCheck { report, folder, .. }) =
         check_source("story", &node, &["--shrink-for", "2s"])
     else {
         return;

@@ -11,7 +11,7 @@ fn holds(function: &str, error: DiskError) {
         return;
     }
     let argv = ["python3", "-S", &file("disk_errors.py"), function];
-    let mut traced = Traced::start(&format!("disk-{function}"), &argv, 1);
+    let mut traced = TracedProgram::start(&format!("disk-{function}"), &argv, 1);
     while traced.process.settle(&mut traced.out).is_ok() {
         // The disk is full for no time at all, and must still refuse a call.
         traced.process.set_disk_error(Some(PlannedError {

@@ -39,7 +39,7 @@ const ENDING: [(&str, u64, i64); 14] = [
 fn do_rows(name: &str, hostile: &str) {
     let mut wrong = Vec::new();
     for (row, millis, result) in ENDING {
-        let left = Traced::start(&format!("{name}-{row}"), &[hostile, row], 1).leave();
+        let left = TracedProgram::start(&format!("{name}-{row}"), &[hostile, row], 1).leave();
         let expected = match row {
             "exec_of_another_thread" | "exec_after_the_first_thread" => {
                 "after_exec 100 0".to_owned()
@@ -90,7 +90,7 @@ fn what_never_rests_is_waited_for_as_long_as_the_patience() {
         return;
     };
     for row in RESTLESS {
-        let mut traced = Traced::start(row, &[&hostile, row], 1);
+        let mut traced = TracedProgram::start(row, &[&hostile, row], 1);
         let patience = Duration::from_millis(300);
         traced.process.set_patience(patience);
         let began = Instant::now();
@@ -109,7 +109,7 @@ fn what_never_rests_is_waited_for_as_long_as_the_patience() {
 }
 
 /// Runs a program that waits in real time. It counts as idle meanwhile, and no timer is due.
-fn leave_in_real_time(mut traced: Traced, line: &str) {
+fn leave_in_real_time(mut traced: TracedProgram, line: &str) {
     let deadline = Instant::now() + Duration::from_secs(10);
     let mut out = Vec::new();
     while traced.process.settle(&mut out).is_ok() && Instant::now() < deadline {}
@@ -125,7 +125,7 @@ fn calls_of_32_bits_are_named() {
         return;
     };
     leave_in_real_time(
-        Traced::start("old-calls", &[&hostile, "calls_of_32_bits"], 1),
+        TracedProgram::start("old-calls", &[&hostile, "calls_of_32_bits"], 1),
         "calls_of_32_bits 0 0",
     );
 }
@@ -157,7 +157,7 @@ fn programs_of_32_bits_run_and_are_named() {
     if !done.is_ok_and(|done| done.status.success()) || Command::new(&program).output().is_err() {
         return crate::support::skip::skip_optional("a compiler and a kernel for 32-bit programs");
     }
-    leave_in_real_time(Traced::start("32-bits", &[&program], 1), "done");
+    leave_in_real_time(TracedProgram::start("32-bits", &[&program], 1), "done");
 }
 
 #[test]
@@ -171,7 +171,7 @@ children = [subprocess.Popen(['sleep', '3600'], start_new_session=leaves) for le
 print(*(child.pid for child in children), flush=True)
 sys.stdin.read()
 ";
-    let mut traced = Traced::python("zombies", program).unwrap();
+    let mut traced = TracedProgram::python("zombies", program).unwrap();
     traced.settle();
     let numbers = traced.texts().concat();
     traced.process.kill();

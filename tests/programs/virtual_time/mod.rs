@@ -31,21 +31,21 @@ const SLACK: Duration = Duration::from_micros(1);
 const TICK: Duration = Duration::from_micros(1);
 
 /// A traced program, and the folder of its test.
-struct Traced {
+struct TracedProgram {
     process: Process,
     out: Vec<Line>,
     folder: PathBuf,
 }
 
 /// The results of a program that ran to its end.
-struct Left {
+struct FinishedProgram {
     lines: Vec<String>,
     /// How long it ran on its own clock.
     lasted: Duration,
     leaks: Leaks,
 }
 
-impl Traced {
+impl TracedProgram {
     #[track_caller]
     fn start(name: &str, argv: &[&str], seed: u64) -> Self {
         let folder = empty_folder(&format!("virtual-time-{name}"));
@@ -111,7 +111,7 @@ impl Traced {
 
     /// Runs the program to its end, and advances the time whenever it is idle.
     #[track_caller]
-    fn leave(mut self) -> Left {
+    fn leave(mut self) -> FinishedProgram {
         let ended = loop {
             match self.process.settle(&mut self.out) {
                 Ok(Idle::Reached) => {}
@@ -126,7 +126,7 @@ impl Traced {
         let good =
             matches!(&ended, ExternalError::Died { status: Some(status), .. } if status.success());
         assert!(good, "{ended}\n{stderr}");
-        Left {
+        FinishedProgram {
             lines: self.texts(),
             lasted: self.process.time().expect("it is traced"),
             leaks: self.process.leaks().expect("it is traced").clone(),
@@ -229,7 +229,7 @@ fn every_call_waits_exactly_as_long_as_it_should() {
     let Some(calls) = calls("waits") else { return };
     let mut argv = vec![calls.as_str()];
     argv.extend(ROWS.map(|(name, _, _)| name));
-    let mut left = Traced::start("calls", &argv, 1).leave();
+    let mut left = TracedProgram::start("calls", &argv, 1).leave();
     // A container's filter refuses it before the tracer can.
     if let Some(line) = left
         .lines
@@ -266,7 +266,7 @@ fn who_looks_at_the_clock_again_and_again_sees_it_move() {
         return;
     };
     let row = "waiting_by_looking_at_the_clock";
-    let left = Traced::start("looking", &[&calls, row], 1).leave();
+    let left = TracedProgram::start("looking", &[&calls, row], 1).leave();
     assert!(
         left.lasted >= Duration::from_millis(50),
         "{:?}",
@@ -283,7 +283,7 @@ fn a_thread_that_reads_the_clock_until_another_has_run_yields_to_it() {
     };
     let reads = [(); 3].map(|()| {
         // With this seed, a new thread waits for its turn.
-        let mut traced = Traced::start("spinning", &[&format!("{folder}/spin")], 0);
+        let mut traced = TracedProgram::start("spinning", &[&format!("{folder}/spin")], 0);
         traced.settle();
         let leaks = traced.process.leaks().unwrap();
         assert!(leaks.calls.is_empty(), "{leaks:?}");
@@ -299,7 +299,7 @@ fn a_main_loop_that_polls_lets_time_pass() {
         end = time.monotonic() + 20\n\
         while time.monotonic() < end:\n    \
             if select.select([sys.stdin], [], [], 0)[0]: print(sys.stdin.readline().strip(), flush=True)\n";
-    let Some(mut traced) = Traced::python("polling", program) else {
+    let Some(mut traced) = TracedProgram::python("polling", program) else {
         return;
     };
     traced.settle();
@@ -320,7 +320,7 @@ fn what_is_not_covered_is_named() {
         return;
     };
     for (row, name) in [("by_mq_timedreceive", "mq_timedreceive")] {
-        let mut traced = Traced::start("not-covered", &[&calls, row], 1);
+        let mut traced = TracedProgram::start("not-covered", &[&calls, row], 1);
         let mut lines = Vec::new();
         let deadline = std::time::Instant::now() + Duration::from_secs(10);
         // The program continues in real time.
@@ -331,7 +331,7 @@ fn what_is_not_covered_is_named() {
 }
 
 #[track_caller]
-fn waits(left: &Left, expected: &[(&str, &str)]) {
+fn waits(left: &FinishedProgram, expected: &[(&str, &str)]) {
     let expected: Vec<String> = expected
         .iter()
         .map(|(name, lasts)| format!("{name} {lasts}"))
@@ -345,7 +345,7 @@ fn python_waits() {
     if !have("python3") {
         return;
     }
-    let left = Traced::start("python", &["python3", &file("waits.py")], 1).leave();
+    let left = TracedProgram::start("python", &["python3", &file("waits.py")], 1).leave();
     waits(
         &left,
         &[
@@ -372,7 +372,7 @@ fn node_js_waits() {
     if !have("node") {
         return;
     }
-    let left = Traced::start("node-js", &["node", &file("waits.js")], 1).leave();
+    let left = TracedProgram::start("node-js", &["node", &file("waits.js")], 1).leave();
     waits(
         &left,
         &[
@@ -394,7 +394,7 @@ fn go_waits() {
     let Some(folder) = compiled_apart("go", &words, "go") else {
         return;
     };
-    let left = Traced::start("go", &[&(folder + "/waits")], 1).leave();
+    let left = TracedProgram::start("go", &[&(folder + "/waits")], 1).leave();
     waits(
         &left,
         &[
@@ -414,7 +414,7 @@ fn java_waits() {
     let Some(folder) = compiled_apart("javac", &["-d", "OUT", &source], "java") else {
         return;
     };
-    let left = Traced::start("java", &["java", "-cp", &folder, "Waits"], 1).leave();
+    let left = TracedProgram::start("java", &["java", "-cp", &folder, "Waits"], 1).leave();
     waits(
         &left,
         &[
@@ -444,7 +444,7 @@ fn randomness_follows_from_the_seed() {
     }
     let run = |seed| {
         let argv = ["python3", "-c", RANDOM_PYTHON];
-        Traced::start("random", &argv, seed).leave().lines
+        TracedProgram::start("random", &argv, seed).leave().lines
     };
     let once = run(1);
     assert_eq!(once, run(1));
@@ -486,7 +486,7 @@ fn random_bytes_never_end() {
     }
     let run = |seed| {
         let argv = ["python3", "-c", ENDLESS_PYTHON];
-        Traced::start("endless", &argv, seed).leave().lines
+        TracedProgram::start("endless", &argv, seed).leave().lines
     };
     let once = run(1);
     assert_eq!(once[0], "-38");
@@ -505,7 +505,7 @@ while not woken.is_set():
     sum(range(100000))
 print('woken')
 ";
-    let Some(traced) = Traced::python("computing", program) else {
+    let Some(traced) = TracedProgram::python("computing", program) else {
         return;
     };
     let left = traced.leave();
@@ -526,7 +526,7 @@ print(time.time(), time.monotonic(), flush=True)
 
 #[test]
 fn a_jump_of_the_clock_moves_who_waits_for_a_time_of_day() {
-    let Some(mut traced) = Traced::python("jump", SLEEP_TO_A_TIME_OF_DAY) else {
+    let Some(mut traced) = TracedProgram::python("jump", SLEEP_TO_A_TIME_OF_DAY) else {
         return;
     };
     traced.settle();
@@ -551,7 +551,7 @@ fn a_jump_of_the_clock_moves_who_waits_for_a_time_of_day() {
 
 #[test]
 fn a_clock_that_is_fast_is_there_early() {
-    let Some(mut traced) = Traced::python("rate", SLEEP_TO_A_TIME_OF_DAY) else {
+    let Some(mut traced) = TracedProgram::python("rate", SLEEP_TO_A_TIME_OF_DAY) else {
         return;
     };
     traced.settle();
@@ -582,7 +582,7 @@ os.read(0, 1)
 os.read(0, 1)
 "
             );
-            let Some(mut traced) = Traced::python("used", &program) else {
+            let Some(mut traced) = TracedProgram::python("used", &program) else {
                 return;
             };
             traced.settle();
@@ -621,7 +621,7 @@ at = Time(int(time.time()) + 10, 0)
 sys.stdin.readline()
 "
         );
-        let Some(mut traced) = Traced::python("wait-used", &program) else {
+        let Some(mut traced) = TracedProgram::python("wait-used", &program) else {
             return;
         };
         traced.settle();
@@ -641,7 +641,7 @@ while True:
     time.sleep(1)
     print(int(time.monotonic()), flush=True)
 ";
-    let Some(mut traced) = Traced::python("paused", program) else {
+    let Some(mut traced) = TracedProgram::python("paused", program) else {
         return;
     };
     traced.settle();
@@ -670,7 +670,7 @@ while True:
 ";
     let allowed = sched_getaffinity(None).unwrap();
     let cpus = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu));
-    let Some(mut traced) = Traced::python("other-cpu", program) else {
+    let Some(mut traced) = TracedProgram::python("other-cpu", program) else {
         return;
     };
     traced.settle();
@@ -698,7 +698,7 @@ for line in sys.stdin:
 time.sleep(20)
 print('over', flush=True)
 ";
-    let Some(mut traced) = Traced::python("ends-late", program) else {
+    let Some(mut traced) = TracedProgram::python("ends-late", program) else {
         return;
     };
     traced.settle();
@@ -722,8 +722,8 @@ fn many_programs_at_once() {
         return;
     }
     let program = "while read line; do sleep 1; echo $line; done";
-    let mut all: Vec<Traced> = (0..64)
-        .map(|number| Traced::start(&format!("many-{number}"), &["sh", "-c", program], 1))
+    let mut all: Vec<TracedProgram> = (0..64)
+        .map(|number| TracedProgram::start(&format!("many-{number}"), &["sh", "-c", program], 1))
         .collect();
     for (number, traced) in all.iter_mut().enumerate() {
         let idle = traced.process.deliver(&number.to_string(), &mut traced.out);
@@ -749,14 +749,14 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
         return;
     }
     let [first, same_seed, other_seed] = [1, 1, 2].map(|seed| {
-        Traced::start("linux-device", &[program, "random-device"], seed)
+        TracedProgram::start("linux-device", &[program, "random-device"], seed)
             .leave()
             .lines
     });
     assert_eq!((first.len(), &first), (6, &same_seed));
     assert!(first.iter().all(|word| !other_seed.contains(word)));
     for seed in [0, u64::MAX] {
-        let left = Traced::start("linux-yield", &[program, "yielding-thread"], seed).leave();
+        let left = TracedProgram::start("linux-yield", &[program, "yielding-thread"], seed).leave();
         assert_eq!(left.lasted.as_millis(), 2);
     }
     for case in [
@@ -771,7 +771,7 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
         "poll",
         "epoll",
     ] {
-        let leaks = Traced::start(&format!("linux-{case}"), &[program, case], 1)
+        let leaks = TracedProgram::start(&format!("linux-{case}"), &[program, case], 1)
             .leave()
             .leaks;
         let reported = usize::from(matches!(case, "exec" | "spinning-thread"));

@@ -72,7 +72,7 @@ fn classic_mistakes_are_found_in_the_first_runs() {
 #[test]
 #[ignore = "long: .ci/long runs it"]
 fn medians_of_the_runs_until_a_mistake_is_found() {
-    const MOST: u64 = 30;
+    const MAX_RUNS: u64 = 30;
     let seeds = search::number("SIBCHECK_SEEDS").unwrap_or_else(|| search::size(20));
     let all = "local-reads follower-reads long-lease new-leader-reads early-ack half-commits \
         match-at-answer old-terms any-vote longest-log vote-by-commit two-votes votes-kept half-votes \
@@ -90,7 +90,7 @@ fn medians_of_the_runs_until_a_mistake_is_found() {
         for _ in 0..std::thread::available_parallelism().unwrap().get() {
             scope.spawn(|| {
                 while let Some((mistake, seed)) = tasks.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let run = first_violation(mistake, *seed, MOST).unwrap_or(u64::MAX);
+                    let run = first_violation(mistake, *seed, MAX_RUNS).unwrap_or(u64::MAX);
                     println!("{mistake}, seed {seed}: run {run}");
                     found.lock().unwrap().push((*mistake, run));
                 }
