@@ -216,7 +216,7 @@ fn a_recording_is_checked_against_a_model() {
         let mut recording = Recording::default();
         recording.completed("c1", 0..10, (), 0);
         recording.completed("c2", 20..30, (), second);
-        let judged = recording.check(&mut Tickets, Budget::default()).unwrap();
-        assert_eq!(judged.verdict.outcome, outcome);
+        let checked = recording.check(&mut Tickets, Budget::default()).unwrap();
+        assert_eq!(checked.verdict.outcome, outcome);
     }
 }

@@ -53,11 +53,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let (history, reading) =
         one_core.install(|| best_of_three(|| read_history(black_box(file.as_slice()))));
     let history = history?;
-    let (verdict, judging) =
+    let (verdict, checking) =
         one_core.install(|| best_of_three(|| judge(black_box(&history), claim)));
     assert_eq!(verdict?.outcome, sibcheck_checkers::Outcome::Valid);
-    let each = judging * 1e6 / f64::from(shape.operations);
-    println!("judged in {judging:.3} s, {each:.3} µs an operation ({claim})");
+    let each = checking * 1e6 / f64::from(shape.operations);
+    println!("judged in {checking:.3} s, {each:.3} µs an operation ({claim})");
     let size = f64::from(u32::try_from(file.len())?) / 1e6;
     println!(
         "read {size:.1} MB in {reading:.3} s, {:.0} MB/s",
@@ -83,8 +83,9 @@ fn best_of_three<T>(work: impl Fn() -> T) -> (T, f64) {
 
 /// The seconds that this thread has spent on a core, or those since `start`.
 fn spent(start: Instant) -> f64 {
-    let told = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let told = told.and_then(|told| told.split(' ').next()?.parse().ok());
-    told.map_or_else(|| start.elapsed(), Duration::from_nanos)
+    let schedstat = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
+    let nanos = schedstat.and_then(|text| text.split(' ').next()?.parse().ok());
+    nanos
+        .map_or_else(|| start.elapsed(), Duration::from_nanos)
         .as_secs_f64()
 }

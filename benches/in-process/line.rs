@@ -43,8 +43,8 @@ fn line(criterion: &mut Criterion) {
         group.bench_function("plan, simulate and judge", |bencher| {
             bencher.iter(|| {
                 let plans = draw(store);
-                let judged = plans.iter().map(|plan| subject.run(plan, Purpose::Shrink));
-                judged.collect::<Vec<_>>()
+                let runs = plans.iter().map(|plan| subject.run(plan, Purpose::Shrink));
+                runs.collect::<Vec<_>>()
             });
         });
         group.bench_function("plan", |bencher| bencher.iter(|| draw(store)));

@@ -17,8 +17,8 @@ use sibcheck_oracles::{
 
 /// Processor time of this thread so far in nanoseconds.
 fn now(start: Instant) -> u64 {
-    let told = fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let first = told.and_then(|told| told.split(' ').next()?.parse().ok());
+    let schedstat = fs::read_to_string("/proc/thread-self/schedstat").ok();
+    let first = schedstat.and_then(|text| text.split(' ').next()?.parse().ok());
     let wall = start.elapsed();
     first.unwrap_or_else(|| u64::try_from(wall.as_nanos()).unwrap_or(u64::MAX))
 }

@@ -141,9 +141,15 @@ fn a_violation_is_explained_saved_and_replayed() {
         &["verify", "--verbose", &format!("{saved}/history.jsonl")],
     );
     assert_eq!(code(&verify), 1);
-    let told = stdout(&verify);
-    assert!(told.starts_with("VIOLATED (claim eventual)\n"), "{told}");
-    assert!(told.contains("violations  sibling preservation"), "{told}");
+    let printed = stdout(&verify);
+    assert!(
+        printed.starts_with("VIOLATED (claim eventual)\n"),
+        "{printed}"
+    );
+    assert!(
+        printed.contains("violations  sibling preservation"),
+        "{printed}"
+    );
     let verdict = fs::read(folder.join(saved).join("verdict.json")).unwrap();
     let verdict: Json = serde_json::from_slice(&verdict).unwrap();
     assert_eq!(verdict["outcome"], "violated");
@@ -195,8 +201,8 @@ fn a_fixed_store_passes_the_plan_on_which_it_had_failed() {
     fs::write(&path, plan.to_string()).unwrap();
     let fixed = replay();
     assert_eq!(code(&fixed), 0, "{}", stdout(&fixed));
-    let told = "no violation; regular reads was tested";
-    assert!(stdout(&fixed).contains(told), "{}", stdout(&fixed));
+    let expected = "no violation; regular reads was tested";
+    assert!(stdout(&fixed).contains(expected), "{}", stdout(&fixed));
     // Without the note of what was violated, so small a run decides nothing.
     plan.as_object_mut().unwrap().remove("violated");
     fs::write(&path, plan.to_string()).unwrap();
@@ -217,9 +223,9 @@ fn a_replay_says_if_it_could_not_check_what_its_plan_had_violated() {
     for (invariant, is_unchecked) in [("regular reads", true), ("no lost update", false)] {
         plan["violated"] = invariant.into();
         fs::write(&path, plan.to_string()).unwrap();
-        let told = stdout(&output_of(&folder, &["replay", path.to_str().unwrap()]));
+        let report = stdout(&output_of(&folder, &["replay", path.to_str().unwrap()]));
         let caveat = format!("could not check {invariant}");
-        assert_eq!(told.contains(&caveat), is_unchecked, "{told}");
+        assert_eq!(report.contains(&caveat), is_unchecked, "{report}");
     }
 }
 
@@ -292,23 +298,23 @@ fn histories_are_judged_by_any_claim_and_by_all() {
     let causal = "causal-photo-before-the-new-rights.jsonl";
     let named = verify(causal, &["--verbose"]);
     assert_eq!(code(&named), 1);
-    let told = stdout(&named);
-    assert!(told.starts_with("VIOLATED (claim causal)\n"), "{told}");
-    assert!(told.contains("causality (key acl)"), "{told}");
-    assert!(told.contains("precedes step"), "{told}");
+    let report = stdout(&named);
+    assert!(report.starts_with("VIOLATED (claim causal)\n"), "{report}");
+    assert!(report.contains("causality (key acl)"), "{report}");
+    assert!(report.contains("precedes step"), "{report}");
     let monotonic = verify(causal, &["--claim", "eventual", "--replica-monotonic"]);
     assert!(stdout(&monotonic).contains("(claim eventual, replica-monotonic)"));
     assert_eq!(code(&monotonic), 0, "{}", stdout(&monotonic));
 
     let all = verify(causal, &["--strongest"]);
-    let told = stdout(&all);
-    assert_eq!(code(&all), 0, "{told}");
+    let report = stdout(&all);
+    assert_eq!(code(&all), 0, "{report}");
     for line in [
         "holds: read-your-writes",
         "fails: causal",
         "undecided: session",
     ] {
-        assert!(told.contains(line), "{told}");
+        assert!(report.contains(line), "{report}");
     }
     let json = verify(causal, &["--strongest", "--format", "json"]);
     let json: Json = serde_json::from_slice(&json.stdout).unwrap();
@@ -556,11 +562,11 @@ fn a_reader_that_goes_away_is_no_fault() {
         .unwrap();
     drop(child.stdout.take());
     let output = child.wait_with_output().unwrap();
-    let told = stderr(&output);
+    let errors = stderr(&output);
     assert_eq!(code(&output), 0);
     assert!(
-        told.lines().all(|line| line.starts_with("checking ")),
-        "{told}"
+        errors.lines().all(|line| line.starts_with("checking ")),
+        "{errors}"
     );
 }
 

@@ -167,12 +167,12 @@ fn a_planted_bug_can_be_found_by_hand() {
 fn a_wrong_command_is_told_and_loses_nothing() {
     let right = "put k a\nget k\nsiblings k\n";
     let wrong = "put k a\nput k\nkill n6\nrestart n1\nheal\n\n# nothing\nget k\nsave /\nsiblings k";
-    let (told, code) = session("right", &[], right);
+    let (message, code) = session("right", &[], right);
     assert_eq!(code, 0);
     let (with_wrong, code) = session("wrong", &[], wrong);
     assert_eq!(code, 2);
     assert_eq!(with_wrong.matches("  error: ").count(), 5, "{with_wrong}");
-    for line in told.lines().skip(1) {
+    for line in message.lines().skip(1) {
         assert!(with_wrong.contains(line), "{line}\n{with_wrong}");
     }
     // Without any request there is no plan.
@@ -183,13 +183,13 @@ fn a_wrong_command_is_told_and_loses_nothing() {
         2,
         "{text}"
     );
-    for (arguments, told) in [
+    for (arguments, message) in [
         (["--store", "dotted"], "neither a ring nor a leader"),
         (["--nodes", "1"], "--nodes 2 or more"),
     ] {
         let output = demo(&empty_folder("demo-refused"), &arguments, b"");
         assert_eq!(self::code(&output), 2);
-        assert!(stderr(&output).contains(told), "{}", stderr(&output));
+        assert!(stderr(&output).contains(message), "{}", stderr(&output));
     }
 }
 
@@ -210,10 +210,10 @@ fn nothing_from_outside_acts() {
         b"put k \xff\nput k v\n",
     );
     assert_eq!(self::code(&output), 2);
-    let told = stdout(&output);
+    let transcript = stdout(&output);
     assert!(
-        told.contains("not UTF-8") && told.contains("put v"),
-        "{told}"
+        transcript.contains("not UTF-8") && transcript.contains("put v"),
+        "{transcript}"
     );
 }
 

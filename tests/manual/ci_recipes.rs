@@ -170,21 +170,21 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
 #[test]
 fn a_violation_is_an_annotation_and_a_row_with_its_proof() {
     let folder = empty_folder("ci-formats");
-    let told = |store: &str, format: &str| {
+    let report_of = |store: &str, format: &str| {
         let words = [
             "check", "--seed", "1", "--runs", "300", "--store", store, "--format", format,
         ];
         run_args(&folder, &words).stdout
     };
-    let annotation = told("faulty:last-writer-wins", "github");
+    let annotation = report_of("faulty:last-writer-wins", "github");
     assert!(annotation.starts_with("::error title=faulty%3Alast-writer-wins%3A VIOLATED::"));
     assert!(
         annotation.contains("%0A") && annotation.lines().count() == 1,
         "{annotation}"
     );
-    assert!(told("dotted", "github").starts_with("sibcheck: dotted: valid; claim eventual"));
+    assert!(report_of("dotted", "github").starts_with("sibcheck: dotted: valid; claim eventual"));
 
-    let page = told("faulty:last-writer-wins", "markdown");
+    let page = report_of("faulty:last-writer-wins", "markdown");
     for part in [
         "| ` faulty:last-writer-wins ` | VIOLATED | ` ",
         "```text\n",
@@ -193,7 +193,7 @@ fn a_violation_is_an_annotation_and_a_row_with_its_proof() {
     ] {
         assert!(page.contains(part), "{part} is missing in {page}");
     }
-    assert!(!told("dotted", "markdown").contains("```"));
+    assert!(!report_of("dotted", "markdown").contains("```"));
 }
 
 #[test]

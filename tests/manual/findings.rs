@@ -54,8 +54,8 @@ fn each_kind_of_finding_has_an_example() {
         .unwrap()
         .into_iter();
     let histories = cases.filter_map(|case| Some((case.judge(None).unwrap().evidence?, case.path)));
-    for (judged, path) in histories.chain([bank(root)]) {
-        for (at, violation) in judged.violations().iter().enumerate() {
+    for (checked, path) in histories.chain([bank(root)]) {
+        for (at, violation) in checked.violations().iter().enumerate() {
             let (explanation, timeline) = (violation.explanation(), violation.timeline());
             assert!(
                 explanation.summary.split(' ').count() <= MAX_WORDS,
@@ -77,7 +77,7 @@ fn each_kind_of_finding_has_an_example() {
             for line in explanation.details.into_iter().chain(steps).chain(links) {
                 writeln!(text, "{}", wrapped(&line, "  ", "    ", 116)).unwrap();
             }
-            let example = (at != 0 && at != judged.lead(), text.len(), text + "```\n");
+            let example = (at != 0 && at != checked.lead(), text.len(), text + "```\n");
             let best = examples
                 .entry((explanation.kind.name, violation.invariant))
                 .or_insert_with(|| example.clone());

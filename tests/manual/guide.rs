@@ -106,10 +106,10 @@ fn the_commands_in_the_guide_are_understood() {
         }
         words.push("--no-such-flag".to_owned());
         let output = output_of(&folder, &words);
-        let told = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(2), "{command}: {told}");
+        let errors = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(2), "{command}: {errors}");
         let complaint = "unexpected argument '--no-such-flag'";
-        assert!(told.contains(complaint), "{command}: {told}");
+        assert!(errors.contains(complaint), "{command}: {errors}");
         words.pop();
         // The rest of the command must be valid, too, so `--help` succeeds without the unknown
         // flag.

@@ -121,9 +121,9 @@ fn every_invariant_is_defined() {
         assert!(row.starts_with(&format!("| [{invariant}](#")), "{row}");
         assert!(row.ends_with(&format!(" | {claims} |")), "{row}");
         let (_, section) = text.split_once(&format!("\n#### {invariant}\n")).unwrap();
-        let shown = section.split('*').nth(1).unwrap().replace('\n', " ");
+        let documented = section.split('*').nth(1).unwrap().replace('\n', " ");
         let statement = format!("{}.", invariant.statement());
-        assert_eq!(shown.to_lowercase(), statement.to_lowercase());
+        assert_eq!(documented.to_lowercase(), statement.to_lowercase());
     }
 }
 

@@ -29,7 +29,7 @@ struct DurableNode {
 /// What a node printed, and how it ended.
 struct NodeExit {
     output: String,
-    told: String,
+    errors: String,
     status: ExitStatus,
 }
 
@@ -97,14 +97,14 @@ impl DurableNode {
 
     fn end(mut self) -> NodeExit {
         drop(self.input);
-        let (mut output, mut told) = (String::new(), String::new());
+        let (mut output, mut errors) = (String::new(), String::new());
         self.output.read_to_string(&mut output).unwrap();
         let mut stderr = self.child.stderr.take().unwrap();
-        stderr.read_to_string(&mut told).unwrap();
+        stderr.read_to_string(&mut errors).unwrap();
         let status = self.child.wait().unwrap();
         NodeExit {
             output,
-            told,
+            errors,
             status,
         }
     }
@@ -157,8 +157,8 @@ fn what_was_acknowledged_is_there_after_a_kill() {
             assert_eq!(acknowledged.len() as u64, WRITES);
             let lost: Vec<_> = acknowledged.difference(&read).collect();
             assert_eq!(lost, [&0; 0], "{store}, syncs of {group} lines");
-            let NodeExit { told, status, .. } = node.end();
-            assert!(status.success() && told.is_empty(), "{told}");
+            let NodeExit { errors, status, .. } = node.end();
+            assert!(status.success() && errors.is_empty(), "{errors}");
         }
     }
 }
@@ -237,7 +237,7 @@ fn a_folder_of_another_node_is_refused_by_the_answer_to_init() {
     let folder = support::empty_folder("durable-foreign");
     DurableNode::alone("dynamo", &folder).kill();
     let before = files(&folder);
-    for (name, names, told) in [
+    for (name, names, message) in [
         ("n2", &["n2"][..], "the node n1, not for n2"),
         ("n1", &["n1", "n2"], "the cluster n1, not for n1 n2"),
     ] {
@@ -249,8 +249,8 @@ fn a_folder_of_another_node_is_refused_by_the_answer_to_init() {
         );
         let end = node.end();
         assert_eq!(end.status.code(), Some(5));
-        assert!(end.told.contains(told), "{}", end.told);
-        assert!(body["text"].as_str().unwrap().contains(told), "{body}");
+        assert!(end.errors.contains(message), "{}", end.errors);
+        assert!(body["text"].as_str().unwrap().contains(message), "{body}");
         assert_eq!(end.output, "");
         assert!(files(&folder) == before);
     }
@@ -260,13 +260,13 @@ fn a_folder_of_another_node_is_refused_by_the_answer_to_init() {
 fn a_folder_of_another_store_or_version_and_one_in_use_are_refused_at_once() {
     let folder = support::empty_folder("durable-at-once");
     let holder = DurableNode::alone("dynamo", &folder);
-    let refuses = |store: &str, told: &str| {
+    let refuses = |store: &str, message: &str| {
         let before = files(&folder);
         let end = DurableNode::spawn(&mut command(store, &folder)).end();
-        assert_eq!(end.status.code(), Some(5), "{}", end.told);
-        assert!(end.told.contains(told), "{}", end.told);
+        assert_eq!(end.status.code(), Some(5), "{}", end.errors);
+        assert!(end.errors.contains(message), "{}", end.errors);
         assert_eq!(end.output, "");
-        assert!(files(&folder) == before, "{told}");
+        assert!(files(&folder) == before, "{message}");
     };
     refuses("dynamo", "another process uses it");
     holder.kill();
@@ -307,7 +307,11 @@ fn damaged_records_are_refused() {
     assert_eq!(node.init("n1", &["n1"])["code"], 22);
     let end = node.end();
     assert_eq!(end.status.code(), Some(5));
-    assert!(end.told.contains("records.redb is damaged"), "{}", end.told);
+    assert!(
+        end.errors.contains("records.redb is damaged"),
+        "{}",
+        end.errors
+    );
     assert!(files(&folder) == before);
 }
 
@@ -335,11 +339,11 @@ fn a_node_that_cannot_write_ends_without_acknowledging() {
     }
     assert!(acknowledged > 3, "{acknowledged}");
     let end = node.end();
-    assert_eq!(end.status.code(), Some(5), "{}", end.told);
+    assert_eq!(end.status.code(), Some(5), "{}", end.errors);
     assert!(
-        end.told.contains("failed to write the records"),
+        end.errors.contains("failed to write the records"),
         "{}",
-        end.told
+        end.errors
     );
     let mut node = DurableNode::alone("dotted", &folder);
     for number in 0..acknowledged {
@@ -415,9 +419,9 @@ fn crashes_lose_nothing_in_virtual_time() {
         let output = support::sibcheck(&folder, &[&words[..], &more, &claim].concat())
             .output()
             .unwrap();
-        let told = String::from_utf8(output.stdout).unwrap();
+        let printed = String::from_utf8(output.stdout).unwrap();
         let errors = String::from_utf8(output.stderr).unwrap();
-        assert_eq!(output.status.code(), Some(expected), "{told}{errors}");
+        assert_eq!(output.status.code(), Some(expected), "{printed}{errors}");
     };
     check(&bin, 0);
     // A node that forgets its state assigns the same dots again.

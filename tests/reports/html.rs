@@ -100,19 +100,19 @@ fn page(folder: &Path, name: &str, command: &str) -> String {
         let _ = std::os::unix::fs::symlink(root().join(linked), folder.join(linked));
     }
     // On a busy machine shrinking would end before the proof is as small as it is here.
-    let patient = (command.starts_with("check ") && !command.contains("--shrink-for"))
+    let shrink_limit = (command.starts_with("check ") && !command.contains("--shrink-for"))
         .then_some(["--shrink-for", "5m"]);
     let output = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
         .args(command.split(' '))
-        .args(patient.iter().flatten())
+        .args(shrink_limit.iter().flatten())
         .args(["--format", "html", "--output"])
         .arg(&file)
         .current_dir(folder)
         .output()
         .unwrap();
     assert!(output.stdout.is_empty(), "the report is in the file only");
-    let told = String::from_utf8_lossy(&output.stderr);
-    fs::read_to_string(&file).unwrap_or_else(|_| panic!("{command}: {told}"))
+    let errors = String::from_utf8_lossy(&output.stderr);
+    fs::read_to_string(&file).unwrap_or_else(|_| panic!("{command}: {errors}"))
 }
 
 /// A history with a violation in which every name and value is hostile.
@@ -202,10 +202,10 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
     } in EXAMPLES
     {
         let text = page(&folder, name, command);
-        for shown in shows {
+        for label in shows {
             assert!(
-                text.contains(shown),
-                "{name}: {cause}, but {shown} is not in the page"
+                text.contains(label),
+                "{name}: {cause}, but {label} is not in the page"
             );
         }
         assert!(text.len() < MAX_BYTES, "{name} has {} bytes", text.len());
@@ -226,11 +226,11 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
     let Some(console) = console(&folder, &files) else {
         return;
     };
-    let told: Vec<&str> = console
+    let problems: Vec<&str> = console
         .lines()
         .filter(|line| !line.contains("\"USED "))
         .collect();
-    assert!(told.is_empty(), "{told:#?}");
+    assert!(problems.is_empty(), "{problems:#?}");
     assert!(console.contains("USED all"), "{console}");
 }
 
@@ -259,7 +259,7 @@ fn no_label_covers_another_for_any_planted_bug() {
             )
         })
         .collect();
-    commands.extend(EXAMPLES.map(|shown| shown.command.to_owned()));
+    commands.extend(EXAMPLES.map(|example| example.command.to_owned()));
     commands.push("verify corpora/histories/register-read-goes-back.jsonl".to_owned());
     let mut files = Vec::new();
     for (at, command) in commands.iter().enumerate() {
@@ -288,11 +288,11 @@ fn a_recorded_register_shows_its_longest_valid_order() {
         "timeline",
         "verify corpora/histories/register-read-goes-back.jsonl",
     );
-    for shown in [
+    for label in [
         "The longest valid order has 3 operations.",
         "✗ cannot come next",
     ] {
-        assert!(text.contains(shown), "{shown}");
+        assert!(text.contains(label), "{label}");
     }
 }
 
@@ -308,10 +308,10 @@ fn traced(name: &str) -> (CheckedRun, String) {
 
 #[test]
 fn a_picture_has_lanes_messages_faults_and_reasons() {
-    let (judged, text) = traced("ack-before-durable-crash-before-sync.json");
-    let trace = Trace::read(&text, &*judged.told);
+    let (run, text) = traced("ack-before-durable-crash-before-sync.json");
+    let trace = Trace::read(&text, &*run.told);
     let picture = Picture::of(
-        &*judged.told,
+        &*run.told,
         Some(0),
         (&trace, &States::default()),
         Scope::Proof,
@@ -352,7 +352,7 @@ fn a_picture_has_lanes_messages_faults_and_reasons() {
         [(1, 3, Reason::Visibility), (2, 3, Reason::RealTime)]
     );
     let around = Picture::of(
-        &*judged.told,
+        &*run.told,
         Some(0),
         (&trace, &States::default()),
         Scope::Around,
@@ -376,12 +376,12 @@ fn a_cycle_of_steps_is_marked_as_one() {
         panic!("it is a history of registers");
     };
     let verdict = registers::judge(&history, Budget::default()).unwrap();
-    let judged = Judged {
+    let checked = Judged {
         history: history.into(),
         verdict,
     };
     let picture = Picture::of(
-        &judged,
+        &checked,
         Some(0),
         (&Trace::default(), &States::default()),
         Scope::Proof,
@@ -391,17 +391,20 @@ fn a_cycle_of_steps_is_marked_as_one() {
         .iter()
         .map(|relation| (relation.told(), relation.in_cycle))
         .collect();
-    let told = [
+    let expected = [
         "step 1 read what step 2 wrote",
         "step 1 precedes step 2 in real time",
     ];
-    assert_eq!(relations, told.map(|told| (told.to_owned(), true)));
+    assert_eq!(
+        relations,
+        expected.map(|expected| (expected.to_owned(), true))
+    );
 }
 
 #[test]
 fn versions_show_where_clocks_and_contexts_disagree() {
-    let (judged, _) = traced("server-id-clock-two-blind-writers-through-one-node.json");
-    let versions = Versions::of(&*judged.told, 0).unwrap();
+    let (run, _) = traced("server-id-clock-two-blind-writers-through-one-node.json");
+    let versions = Versions::of(&*run.told, 0).unwrap();
     let found = versions.disagreement.unwrap();
     assert_eq!(found.versions.len(), 2, "{}", found.told);
     let between =
@@ -430,7 +433,7 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
         panic!("it is a history of calls");
     };
     let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
-    let judged = Judged {
+    let checked = Judged {
         history: history.into(),
         verdict,
     };
@@ -446,8 +449,8 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
         message("delivered", 5, "n2", 1),
         message("lost", 6, "n3", 1),
     ];
-    let trace = Trace::read(&trace.join("\n"), &judged);
-    let way = Way::of(&judged, 0, &trace).unwrap();
+    let trace = Trace::read(&trace.join("\n"), &checked);
+    let way = Way::of(&checked, 0, &trace).unwrap();
     assert_eq!((way.value.as_str(), way.first.as_str()), ("7", "n1"));
     let hops: Vec<_> = way
         .hops
@@ -460,7 +463,7 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
 
 #[test]
 fn traces_of_earlier_versions_are_read() {
-    let (judged, text) = traced("ack-before-durable-crash-before-sync.json");
+    let (run, text) = traced("ack-before-durable-crash-before-sync.json");
     let old: Vec<String> = text
         .lines()
         .map(|line| {
@@ -471,7 +474,7 @@ fn traces_of_earlier_versions_are_read() {
             line.to_string()
         })
         .collect();
-    let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*judged.told).messages);
+    let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*run.told).messages);
     assert_eq!(new.len(), old.len());
     let arrived = |messages: &[sibcheck_reports::picture::Message]| -> Vec<_> {
         messages
@@ -512,8 +515,11 @@ fn a_folder_of_results_is_completed_by_its_page() {
         .current_dir(&folder)
         .output()
         .unwrap();
-    let told = String::from_utf8_lossy(&replayed.stderr);
-    assert!(!told.contains("report.html"), "a page is no case: {told}");
+    let errors = String::from_utf8_lossy(&replayed.stderr);
+    assert!(
+        !errors.contains("report.html"),
+        "a page is no case: {errors}"
+    );
 }
 
 #[test]
@@ -528,8 +534,8 @@ fn a_report_that_cannot_be_written_is_refused_before_the_work() {
             .current_dir(&folder)
             .output()
             .unwrap();
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(2), "{told}");
-        assert!(told.contains(why), "{told}");
+        let errors = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{errors}");
+        assert!(errors.contains(why), "{errors}");
     }
 }

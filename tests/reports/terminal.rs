@@ -113,8 +113,8 @@ fn a_clean_check_is_told_in_six_lines() {
     for store in ["versioned", "dotted"] {
         let command = format!("sibcheck check --store {store} --seed 5 --runs 40");
         let report = printed(store, &command, "");
-        let told = report.strip_suffix("exit code 0\n").unwrap();
-        assert!(height(told) <= 6, "{told}");
-        assert!(told.contains("--verbose"), "{told}");
+        let text = report.strip_suffix("exit code 0\n").unwrap();
+        assert!(height(text) <= 6, "{text}");
+        assert!(text.contains("--verbose"), "{text}");
     }
 }

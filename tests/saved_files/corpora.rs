@@ -21,16 +21,16 @@ fn replay(folder: &str) -> usize {
     let path = root().join("corpora").join(folder);
     let saved = corpus::find(&path).unwrap();
     for case in &saved {
-        let judged = case.judge(None).unwrap();
+        let result = case.judge(None).unwrap();
         assert!(
-            judged.as_expected,
+            result.as_expected,
             "{}: {}, expected: {:?}",
             case.path.display(),
-            judged.found,
-            judged.expected
+            result.found,
+            result.expected
         );
         assert!(
-            judged.expected.is_some(),
+            result.expected.is_some(),
             "{}: it names no verdict",
             case.path.display()
         );

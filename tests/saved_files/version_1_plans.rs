@@ -100,8 +100,8 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
                 plan.values[value as usize] = format!("v{op}").into();
             }
         }
-        let told = subject.run(&plan, Purpose::Repeat).unwrap().judged.told;
-        assert_same(&told.of::<Action>().unwrap().history, &then);
+        let history = subject.run(&plan, Purpose::Repeat).unwrap().judged.told;
+        assert_same(&history.of::<Action>().unwrap().history, &then);
     }
 }
 
@@ -119,13 +119,13 @@ fn a_run_without_end_is_ended_and_undecided() {
     plan.faults.clear();
     plan.anti_entropy_ns = Nanos(100_000);
     plan.settle_ns = Nanos(3_600_000_000_000);
-    let judged = checked(Store::DOTTED, &again(&plan));
-    let told = &judged.told;
-    let events = judged.run.cut_short.unwrap();
+    let checked_run = checked(Store::DOTTED, &again(&plan));
+    let history = &checked_run.told;
+    let events = checked_run.run.cut_short.unwrap();
     assert!(events >= plan.most_events());
     assert!(events < 10_000_000);
-    assert_eq!(told.outcome(), Outcome::Unknown);
-    let why = told.why(&told.unknown()[0]);
+    assert_eq!(history.outcome(), Outcome::Unknown);
+    let why = history.why(&history.unknown()[0]);
     let words = format!("the run was ended after {events} simulated events");
     assert!(why.starts_with(&words), "{why}");
     plan.settle_ns = Nanos(1_000_000);

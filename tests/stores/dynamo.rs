@@ -52,7 +52,7 @@ fn keeps_its_claims(seed: u64, runs: u64) {
 
 /// Checks that no run violates its claim.
 fn keeps(store: Store, shape: Shape, seed: u64, runs: u64) -> Tally {
-    let told = format!("{store} on {} nodes", shape.nodes);
+    let label = format!("{store} on {} nodes", shape.nodes);
     let campaign = Runs {
         store,
         shape,
@@ -64,12 +64,12 @@ fn keeps(store: Store, shape: Shape, seed: u64, runs: u64) -> Tally {
     if let Some(failure) = failure {
         let violation = failure.observed.judged.told.violations()[0];
         let (seed, sentence) = (failure.seed, violation.sentence());
-        panic!("{told}, seed {seed}: {}: {sentence}", violation.invariant);
+        panic!("{label}, seed {seed}: {}: {sentence}", violation.invariant);
     }
     assert_eq!(
         tally.runs(Outcome::Valid),
         runs,
-        "{told}: {:?}",
+        "{label}: {:?}",
         tally.unknown
     );
     tally
@@ -132,8 +132,8 @@ fn assert_needs_blocking_reads(plan: &str) {
     ] {
         let store: Store = store.parse().unwrap();
         plan.store = Some(store);
-        let judged = checked(store, &plan);
-        assert_eq!(judged.told.outcome(), outcome, "{store}");
+        let run = checked(store, &plan);
+        assert_eq!(run.told.outcome(), outcome, "{store}");
     }
 }
 

@@ -160,8 +160,8 @@ fn the_first_failure_names_the_invariant() {
         for start in STARTS {
             let campaign = campaign(store, store.nodes(), start, RUNS_TO_CATCH);
             let (_, failure) = campaign.run();
-            let judged = failure.unwrap().observed.judged;
-            let violations = judged.told.violations();
+            let run = failure.unwrap().observed.judged;
+            let violations = run.told.violations();
             let named: Vec<_> = violations.iter().map(|v| v.invariant).collect();
             assert!(
                 named.contains(&store.breaks().unwrap()),
@@ -198,8 +198,8 @@ fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
                 fault.end_ns = Nanos(u64::MAX);
             }
         }
-        let judged = checked(campaign.store, &plan);
-        assert_ne!(judged.told.outcome(), Outcome::Violated, "seed {seed}");
+        let run = checked(campaign.store, &plan);
+        assert_ne!(run.told.outcome(), Outcome::Violated, "seed {seed}");
     }
 }
 
@@ -264,8 +264,8 @@ mod property {
         #[test]
         fn correct_stores_are_valid(versioned in plans(Shape::new(Store::VERSIONED)), dotted in plans(Shape::new(Store::DOTTED))) {
             for (store, plan) in [(Store::VERSIONED, versioned), (Store::DOTTED, dotted)] {
-                let told = checked(store, &plan).told;
-                prop_assert_eq!(told.outcome(), Outcome::Valid, "{}", told.to_json());
+                let history = checked(store, &plan).told;
+                prop_assert_eq!(history.outcome(), Outcome::Valid, "{}", history.to_json());
             }
         }
     }

@@ -153,10 +153,10 @@ fn a_later_kind_of_finding_is_reported_under_its_name() {
         tables: (),
     });
     let verdict = Forking::judge(&history, Claim::Causal.into()).unwrap();
-    let judged = Judged { history, verdict };
-    let text = reports::verdict(&judged, 100);
+    let checked = Judged { history, verdict };
+    let text = reports::verdict(&checked, 100);
     assert!(text.contains("long fork (key x)"), "{text}");
-    let json = &judged.to_json()["violations"][0];
+    let json = &checked.to_json()["violations"][0];
     assert_eq!(
         [&json["anomaly"], &json["invariant"]],
         ["long fork", "causality"]

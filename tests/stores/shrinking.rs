@@ -54,8 +54,8 @@ fn every_planted_bug_ends_in_a_few_operations() {
         .collect();
     of_each(&search::sample(5, stores), |&store| {
         let (shrunk, invariant) = shrunk(store, store.nodes(), 0, u64::MAX);
-        let judged = checked(store, &shrunk.plan);
-        let violates = judged.violates(Some(invariant));
+        let run = checked(store, &shrunk.plan);
+        let violates = run.violates(Some(invariant));
         assert!(violates, "{store}: {invariant}");
         let size = shrunk.plan.operations();
         assert!(size <= 5, "{store}: {size} operations");

@@ -129,8 +129,8 @@ pub(crate) fn compiled(compiler: &str, words: &[impl AsRef<OsStr>]) -> bool {
         skip(compiler);
         return false;
     };
-    let told = String::from_utf8_lossy(&done.stderr);
-    assert!(done.status.success(), "{told}");
+    let errors = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.success(), "{errors}");
     true
 }
 
@@ -370,13 +370,13 @@ impl CommandOutput {
 }
 
 /// Runs a function on each item, four at a time, since tests of programs mostly wait.
-pub(crate) fn of_each<T: Sync>(all: &[T], asked: impl Fn(&T) + Sync) {
+pub(crate) fn of_each<T: Sync>(all: &[T], action: impl Fn(&T) + Sync) {
     let next = AtomicUsize::new(0);
     thread::scope(|scope| {
         for _ in 0..all.len().min(4) {
             scope.spawn(|| {
                 while let Some(one) = all.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    asked(one);
+                    action(one);
                 }
             });
         }

@@ -458,9 +458,9 @@ fn a_record_without_a_function_is_no_report_of_etcd() {
 
 #[test]
 fn a_declared_success_counts_before_the_output_of_porcupine() {
-    let operation = |op, [asked, returned]: [&str; 2], flag, at: u32| {
+    let operation = |op, [argument, returned]: [&str; 2], flag, at: u32| {
         format!(
-            r#"{{"ClientId":0,"Input":{{"Op":"{op}","Value":"{asked}"}},"Call":{at},"Output":{{"Value":"{returned}",{flag}}},"Return":{}}}"#,
+            r#"{{"ClientId":0,"Input":{{"Op":"{op}","Value":"{argument}"}},"Call":{at},"Output":{{"Value":"{returned}",{flag}}},"Return":{}}}"#,
             at + 1
         )
     };

@@ -136,16 +136,16 @@ fn several_files_make_one_document() {
     let output = output_of(&arguments);
     assert_eq!(code(&output), 1);
     let report: Json = serde_json::from_slice(&output.stdout).unwrap();
-    let told = report["files"].as_array().unwrap();
-    assert_eq!(told.len(), files.len());
-    for (told, file) in told.iter().zip(&files) {
-        assert_eq!(told["file"], **file);
+    let entries = report["files"].as_array().unwrap();
+    assert_eq!(entries.len(), files.len());
+    for (entry, file) in entries.iter().zip(&files) {
+        assert_eq!(entry["file"], **file);
         assert!(
-            told["error"].is_string() != told["verdict"].is_object(),
-            "{told}"
+            entry["error"].is_string() != entry["verdict"].is_object(),
+            "{entry}"
         );
     }
-    let error = told[3]["error"].as_str().unwrap();
+    let error = entries[3]["error"].as_str().unwrap();
     assert!(
         error.contains("line 3") && error.contains("elect"),
         "{error}"
@@ -235,10 +235,10 @@ fn what_was_readable_is_judged_and_the_fault_is_told() {
     let output = output_of(&["verify", &name]);
     assert_eq!(code(&output), 2, "{}", stdout(&output));
     assert!(stdout(&output).starts_with("UNKNOWN") || stdout(&output).starts_with("VALID"));
-    let told = stderr(&output);
+    let errors = stderr(&output);
     assert!(
-        told.contains("cut-off.edn: line 10") && told.contains("what came before was checked"),
-        "{told}"
+        errors.contains("cut-off.edn: line 10") && errors.contains("what came before was checked"),
+        "{errors}"
     );
     // It has no final reads.
     let output = output_of(&["verify", "--claim", "eventual", &sample("register.edn")]);
@@ -323,8 +323,8 @@ fn generated_registers_are_judged_in_every_form() {
                 &file,
             ];
             assert_eq!(code(&output_of(&[&shape, broken].concat())), 0);
-            let judged = output_of(&["verify", &file]);
-            assert_eq!(code(&judged), exit, "{form}: {}", stdout(&judged));
+            let verified = output_of(&["verify", &file]);
+            assert_eq!(code(&verified), exit, "{form}: {}", stdout(&verified));
         }
     }
 }

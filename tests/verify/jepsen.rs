@@ -34,12 +34,12 @@ fn the_nemesis_is_shown_near_a_proof() {
         (&edn, "--map ."),
         (&edn, "--format html"),
     ] {
-        let shown = [
+        let expected = [
             "before step 1, in line 1: pause; healed by resume in line 2",
             "begun before step 1, in lines 3 and 6: start [",
             "during step 2, in line 8: kill",
         ];
-        let output = verify("nemesis", &history.concat(), flags).expect(1, &shown);
+        let output = verify("nemesis", &history.concat(), flags).expect(1, &expected);
         assert!(!output.stdout.contains("line 10: stop"));
     }
 }
@@ -49,7 +49,7 @@ const STALE_READ: &str =
 
 #[test]
 fn faults_are_in_force_until_their_own_kind_is_healed() {
-    for (operations, shown, hidden) in [
+    for (operations, expected, hidden) in [
         (
             &["start-partition n1", "kill n2", "start n2", "resume all"][..],
             &[
@@ -86,7 +86,7 @@ fn faults_are_in_force_until_their_own_kind_is_healed() {
             format!(":nemesis :info :{name} nil\n:nemesis :info :{name} \"{nodes}\"\n")
         });
         let history = events.collect::<Vec<_>>().concat() + STALE_READ;
-        let output = verify("in-force", &history, "").expect(1, shown);
+        let output = verify("in-force", &history, "").expect(1, expected);
         assert!(!output.stdout.contains(hidden), "{}", output.stdout);
     }
 }

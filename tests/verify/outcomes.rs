@@ -88,7 +88,7 @@ fn three_writes(function: &str, [success, refusal]: [&str; 2], read: &str) -> [S
     ];
     let (mut events, mut records) = (String::new(), String::new());
     for (at, (f, value, output)) in operations.into_iter().enumerate() {
-        let asked = if f == "read" { "null" } else { value };
+        let argument = if f == "read" { "null" } else { value };
         let output = if output.is_empty() {
             ""
         } else {
@@ -97,7 +97,7 @@ fn three_writes(function: &str, [success, refusal]: [&str; 2], read: &str) -> [S
         let (start, end) = (2 * at, 2 * at + 1);
         writeln!(
             events,
-            r#"{{"type":"invoke","client":1,"f":"{f}","value":{asked}}}"#
+            r#"{{"type":"invoke","client":1,"f":"{f}","value":{argument}}}"#
         )
         .unwrap();
         writeln!(

@@ -37,7 +37,7 @@ fn maelstroms_workloads_are_found_out() {
     if !have("python3") {
         return;
     }
-    let judged = [
+    let workloads = [
         "echo",
         "unique-ids",
         "broadcast",
@@ -47,7 +47,7 @@ fn maelstroms_workloads_are_found_out() {
         "txn-list-append",
         "txn-rw-register",
     ];
-    of_each(&search::sample(2, judged), |workload| {
+    of_each(&search::sample(2, workloads), |workload| {
         let bin = node(&format!("workloads.py {workload}"));
         let brief = ["--nodes", "1", "--runs", "1", "--leave-out", "all"];
         let check = [&["check", "--bin", &bin][..], &brief].concat();
@@ -102,9 +102,9 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
     let bin = "python3 node.py";
     let output = run_in("start", &["check", "--bin", bin]);
     assert_eq!(output.code, Some(4), "{output:?}");
-    let told = output.stderr.matches("ModuleNotFoundError").count();
+    let mentions = output.stderr.matches("ModuleNotFoundError").count();
     assert_eq!(
-        (told, output.stderr.lines().count() < 9),
+        (mentions, output.stderr.lines().count() < 9),
         (1, true),
         "{output:?}"
     );
@@ -191,9 +191,9 @@ fn a_program_that_reads_the_report_always_gets_one_document() {
         assert_eq!(output.code, Some(code), "{command:?}: {output:?}");
         let document: Json = serde_json::from_str(&output.stdout).unwrap();
         assert_eq!(document["schema_version"], 2, "{document:#}");
-        let told = document["exit_code"].as_i64();
+        let reported = document["exit_code"].as_i64();
         assert!(
-            told.is_none_or(|told| told == i64::from(code)),
+            reported.is_none_or(|reported| reported == i64::from(code)),
             "{document:#}"
         );
     }
@@ -213,8 +213,8 @@ fn how_many_runs_and_nodes_there_are_is_said() {
     ];
     let output = run_in("runs", &too_many);
     assert_eq!(output.code, Some(2), "{output:?}");
-    let told = "5 numbers, and there are 3 fault levels (no faults, reordering, partitions)";
-    assert!(output.stderr.contains(told), "{output:?}");
+    let expected = "5 numbers, and there are 3 fault levels (no faults, reordering, partitions)";
+    assert!(output.stderr.contains(expected), "{output:?}");
     // The result of a run depends only on its seed, not on what ended the check.
     let timed = run_in(
         "runs",
@@ -248,9 +248,9 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         ];
         let output = run_in("runs", &[&claimed[..], &brief].concat());
         assert_eq!(output.code, Some(0), "{output:?}");
-        let told =
+        let expected =
             "nodes       3, as --claim eventual needs replicas; use --nodes N for another number";
-        assert!(output.stdout.contains(told), "{output:?}");
+        assert!(output.stdout.contains(expected), "{output:?}");
     }
 }
 
@@ -273,13 +273,17 @@ fn each_store_is_run_as_often_as_the_command_says() {
     assert_eq!(runs(&each), ["40", "30"]);
     let both = check(&["--runs", "30"]).expect(0, &["--runs 30"]);
     assert_eq!(runs(&both), ["30", "30"]);
-    let told = "--runs gives 3 numbers, and there are 2 stores (versioned, dotted)";
-    check(&["--runs", "1,2,3"]).expect(2, &[told]);
+    let expected = "--runs gives 3 numbers, and there are 2 stores (versioned, dotted)";
+    check(&["--runs", "1,2,3"]).expect(2, &[expected]);
     let timed = check(&["--for", "400ms"]).expect(0, &[]);
-    let (_, told) = timed.stdout.split_once("--runs ").unwrap();
-    let told: Vec<_> = told.split_whitespace().next().unwrap().split(',').collect();
+    let (_, rest) = timed.stdout.split_once("--runs ").unwrap();
+    let counts: Vec<_> = rest.split_whitespace().next().unwrap().split(',').collect();
     // Equal numbers are written only once.
-    assert_eq!([told[0], told[told.len() - 1]], *runs(&timed), "{timed:?}");
+    assert_eq!(
+        [counts[0], counts[counts.len() - 1]],
+        *runs(&timed),
+        "{timed:?}"
+    );
 }
 
 /// A missing program is a usage error in every command.
@@ -299,8 +303,8 @@ fn a_program_that_is_not_there_is_wrong_usage_everywhere() {
     }
     for dialect in ["no-such-dialect", "no-such-file.toml"] {
         for command in ["check", "conform"] {
-            let asked = [command, "--bin", "true", "--dialect", dialect];
-            run_in("not-there", &asked).expect(2, &[dialect]);
+            let arguments = [command, "--bin", "true", "--dialect", dialect];
+            run_in("not-there", &arguments).expect(2, &[dialect]);
         }
     }
 }

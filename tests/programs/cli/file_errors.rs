@@ -150,8 +150,8 @@ fn a_replay_on_a_node_that_fails_leaves_nothing_in_the_temporary_folder() {
         );
         assert_eq!(inside(&temporary), [""; 0], "{bin}");
         // The message must not name a file in the temporary folder either.
-        let told = support::stderr(&output);
-        assert!(!told.contains("sibcheck-replay"), "{told}");
+        let errors = support::stderr(&output);
+        assert!(!errors.contains("sibcheck-replay"), "{errors}");
     }
 }
 

@@ -156,7 +156,7 @@ fn assert_reported(found: Found, source: Option<Source>, whose: &str) {
 #[test]
 fn no_name_or_value_of_a_history_acts() {
     let folder = root().join("corpora/histories");
-    let mut judged = 0;
+    let mut checked_files = 0;
     for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let text = hostile_lines(&fs::read_to_string(&path).unwrap());
@@ -179,7 +179,7 @@ fn no_name_or_value_of_a_history_acts() {
                 assert_reported(found(history, verdict), None, &whose);
             }
         }
-        judged += 1;
+        checked_files += 1;
         // A truncated file is either an error or a shorter history.
         for end in (0..text.len()).step_by(search::quick_or_full(373, 37)) {
             if let Err(error) = read_recorded(&text.as_bytes()[..end]) {
@@ -187,7 +187,7 @@ fn no_name_or_value_of_a_history_acts() {
             }
         }
     }
-    assert!(judged > 50);
+    assert!(checked_files > 50);
 }
 
 #[test]
@@ -426,10 +426,10 @@ fn no_file_and_no_name_of_one_acts() {
         assert_prints_harmless(&folder, &["verify", "spoof.jsonl", name]);
         assert_prints_harmless(&folder, &["conform", "--bin", "true", name]);
     }
-    let told = assert_prints_harmless(&folder, &["verify", "spoof.jsonl"]);
+    let report = assert_prints_harmless(&folder, &["verify", "spoof.jsonl"]);
     assert!(
-        told.contains("VIOLATED") && told.contains("\\u001b[2J"),
-        "{told}"
+        report.contains("VIOLATED") && report.contains("\\u001b[2J"),
+        "{report}"
     );
     assert_prints_harmless(&folder, &["verify", &format!("no such {acts}")]);
     assert_prints_harmless(&folder, &["replay", &format!("no such {acts}")]);
@@ -582,8 +582,8 @@ fn nothing_that_a_program_says_acts() {
         "case.txt",
     );
     fs::write(folder.join(file), case).unwrap();
-    let check = |habit: &str, more: &[&str]| {
-        let bin = format!("python3 {node} {habit} '\u{1b}[2J\u{9b}\nFORGED'");
+    let check = |behaviour: &str, more: &[&str]| {
+        let bin = format!("python3 {node} {behaviour} '\u{1b}[2J\u{9b}\nFORGED'");
         let check = [
             "check",
             "--bin",
@@ -605,15 +605,15 @@ fn nothing_that_a_program_says_acts() {
         ];
         assert_prints_harmless(&folder, &[&check, more].concat());
     };
-    let conform = |habit: &str, more: &[&str]| {
-        let bin = format!("python3 {node} {habit}");
+    let conform = |behaviour: &str, more: &[&str]| {
+        let bin = format!("python3 {node} {behaviour}");
         assert_prints_harmless(&folder, &[&["conform", "--bin", &bin], more].concat());
     };
-    let habits = [
+    let behaviours = [
         "dies", "babbles", "type", "error", "actor", "value", "field", "clock", "dest", "src", "id",
     ];
     let case_alone = [file];
-    let mut asked = vec![
+    let mut commands = vec![
         // Here the accepted values and the dialect are detected by asking the node.
         ("conform", "type", &[][..]),
         ("conform", "dies", &["--dialect", "vc", "--format", "json"]),
@@ -623,10 +623,10 @@ fn nothing_that_a_program_says_acts() {
         ("check", "src", &["--strict"]),
         ("check", "id", &["--strict"]),
     ];
-    asked.extend(habits.map(|habit| ("check", habit, &["--verbose"][..])));
-    asked.extend(habits.map(|habit| ("conform", habit, &case_alone[..])));
-    of_each(&asked, |(command, habit, flags)| match *command {
-        "check" => check(habit, flags),
-        _ => conform(habit, flags),
+    commands.extend(behaviours.map(|behaviour| ("check", behaviour, &["--verbose"][..])));
+    commands.extend(behaviours.map(|behaviour| ("conform", behaviour, &case_alone[..])));
+    of_each(&commands, |(command, behaviour, flags)| match *command {
+        "check" => check(behaviour, flags),
+        _ => conform(behaviour, flags),
     });
 }

@@ -158,8 +158,8 @@ fn nodes_that_never_talk_to_each_other_are_told_so() {
         let flat: Vec<_> = report.split_whitespace().collect();
         let fails = *name != silent || flags.len() > 1;
         assert_eq!(code, Some(i32::from(fails)), "{name} {flags:?}: {report}");
-        let told = flat.join(" ").matches(cause).count();
-        assert_eq!(told, *times, "{name} {flags:?}: {report}");
+        let mentions = flat.join(" ").matches(cause).count();
+        assert_eq!(mentions, *times, "{name} {flags:?}: {report}");
     });
 }
 

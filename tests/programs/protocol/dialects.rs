@@ -387,13 +387,13 @@ fn tombstones_are_shown_where_the_file_says_so() {
     };
     let place = TestFolder::new("tombstones");
     let text = fs::read_to_string(file("basket.toml")).unwrap();
-    let shown = text
+    let dialect = text
         .replace("value = \"/0\"", "tombstone = \"/2\"\nvalue = \"/0\"")
         .replace(
             "type = \"empty\",",
             "type = \"empty\", mark = \"${value}\",",
         );
-    fs::write(place.0.join("shown.toml"), &shown).unwrap();
+    fs::write(place.0.join("shown.toml"), &dialect).unwrap();
     let output = place.check(&bin, &["--dialect", "shown.toml", "--runs", "10"]);
     let output = output.expect(0, &["10 of 10: 10 valid;"]);
     assert!(
@@ -420,8 +420,8 @@ fn tombstones_are_shown_where_the_file_says_so() {
     });
     assert!(with_deletes.is_some());
     // Without a mark in the request, it is unknown which delete a tombstone comes from.
-    let hidden = shown.replace("mark = \"${value}\", ", "");
-    assert_ne!(hidden, shown);
+    let hidden = dialect.replace("mark = \"${value}\", ", "");
+    assert_ne!(hidden, dialect);
     fs::write(place.0.join("hidden.toml"), hidden).unwrap();
     let output = place.check(&bin, &["--dialect", "hidden.toml", "--runs", "8"]);
     output.expect(0, &["linearizability of keys with deletes"]);
@@ -434,15 +434,15 @@ fn tombstones_may_be_removed_where_the_file_says_so() {
     };
     let place = TestFolder::new("reaped");
     let text = fs::read_to_string(file("basket.toml")).unwrap();
-    let shown = text
+    let with_marks = text
         .replace("value = \"/0\"", "tombstone = \"/2\"\nvalue = \"/0\"")
         .replace(
             "type = \"empty\",",
             "type = \"empty\", mark = \"${value}\",",
         );
-    fs::write(place.0.join("shown.toml"), &shown).unwrap();
-    let reaped = shown.replace("[write]", "reaped = true\n\n[write]");
-    assert_ne!(reaped, shown);
+    fs::write(place.0.join("shown.toml"), &with_marks).unwrap();
+    let reaped = with_marks.replace("[write]", "reaped = true\n\n[write]");
+    assert_ne!(reaped, with_marks);
     fs::write(place.0.join("reaped.toml"), reaped).unwrap();
     let runs = [
         "--runs",

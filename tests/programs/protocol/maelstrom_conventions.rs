@@ -100,8 +100,8 @@ fn levels_without_messages_to_act_on_get_one_run() {
     }
     let line = "check --bin NODE --dialect unique-ids --seed 1 --ops 10 --format json";
     let output = run_with_traits(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
-    let rungs = first_store(&output)["program"]["rungs"].take();
-    let planned = [0, 1, 2].map(|level| rungs[level]["planned"].as_u64());
+    let levels = first_store(&output)["program"]["rungs"].take();
+    let planned = [0, 1, 2].map(|level| levels[level]["planned"].as_u64());
     assert!(
         matches!(planned, [Some(8..), Some(1), Some(1)]),
         "{planned:?}"

@@ -15,22 +15,22 @@ use crate::support::{self, empty_folder, have, lossy_text, of_each, search};
 
 /// Checks a node with a habit, in its own folder. The accepted kinds of values are not detected, since other
 /// tests cover that.
-fn check_quirk(habit: &str, flags: &[&str]) -> (Option<i32>, String) {
+fn check_quirk(quirk: &str, flags: &[&str]) -> (Option<i32>, String) {
     let folder = empty_folder(&format!(
-        "wild-{habit}{}",
+        "wild-{quirk}{}",
         flags.concat().replace([' ', ','], "")
     ));
-    let output = check_quirk_in(&folder, habit, flags);
+    let output = check_quirk_in(&folder, quirk, flags);
     let report = lossy_text(&output.stdout) + &lossy_text(&output.stderr);
     (output.status.code(), report)
 }
 
-fn check_quirk_in(folder: &Path, habit: &str, flags: &[&str]) -> Output {
+fn check_quirk_in(folder: &Path, quirk: &str, flags: &[&str]) -> Output {
     let node = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/fixtures/nodes/quirks.py"
     );
-    let bin = format!("python3 {node} {habit}");
+    let bin = format!("python3 {node} {quirk}");
     let alone = ["--nodes", "1"];
     let flags = &[
         flags,
@@ -65,25 +65,25 @@ const VC: [&str; 2] = ["--dialect", "vc"];
 const THREE: [&str; 4] = ["--dialect", "vc", "--nodes", "3"];
 
 #[track_caller]
-fn holds(habit: &str, flags: &[&str]) -> String {
-    let (code, report) = check_quirk(habit, flags);
-    assert_eq!(code, Some(0), "{habit}: {report}");
+fn holds(quirk: &str, flags: &[&str]) -> String {
+    let (code, report) = check_quirk(quirk, flags);
+    assert_eq!(code, Some(0), "{quirk}: {report}");
     report
 }
 
 /// Expects exit code 4, the node's name, and these words, in no more than a screen. Failures are not shrunk,
 /// since other tests cover that and it takes time.
 #[track_caller]
-fn fails(habit: &str, flags: &[&str], words: &[&str]) {
-    let (code, report) = check_quirk(habit, &[flags, &["--shrink-for", "0s"]].concat());
-    assert_eq!(code, Some(4), "{habit}: {report}");
+fn fails(quirk: &str, flags: &[&str], words: &[&str]) {
+    let (code, report) = check_quirk(quirk, &[flags, &["--shrink-for", "0s"]].concat());
+    assert_eq!(code, Some(4), "{quirk}: {report}");
     for word in words.iter().chain(&["program: FAILED", "node n1"]) {
         assert!(
             report.contains(word),
-            "{habit}: {word:?} is missing:\n{report}"
+            "{quirk}: {word:?} is missing:\n{report}"
         );
     }
-    assert!(report.len() < 4_000, "{habit}: {} bytes", report.len());
+    assert!(report.len() < 4_000, "{quirk}: {} bytes", report.len());
 }
 
 #[test]
@@ -106,9 +106,9 @@ fn what_the_protocol_allows_is_no_matter() {
         ("needs-pipe", &VC),
         ("children", &VC),
     ];
-    of_each(&search::sample(2, habits), |(habit, flags)| {
-        let report = holds(habit, &[flags, &["--strict"][..]].concat());
-        assert!(!report.contains("tolerated"), "{habit}: {report}");
+    of_each(&search::sample(2, habits), |(quirk, flags)| {
+        let report = holds(quirk, &[flags, &["--strict"][..]].concat());
+        assert!(!report.contains("tolerated"), "{quirk}: {report}");
     });
 }
 
@@ -135,17 +135,17 @@ fn what_can_be_understood_is_tolerated_and_counted_and_fails_when_strict() {
         ("early-talk", &THREE, Deviation::EarlyTalk),
         ("storm", &VC, Deviation::NoReceiver),
     ];
-    of_each(&habits, |(habit, flags, deviation)| {
-        let report = holds(habit, &[flags, &["--verbose"][..]].concat());
-        let told = format!("{} (n1 line ", deviation.name());
+    of_each(&habits, |(quirk, flags, deviation)| {
+        let report = holds(quirk, &[flags, &["--verbose"][..]].concat());
+        let expected = format!("{} (n1 line ", deviation.name());
         let flat = report.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(flat.contains(&told), "{habit}: {told:?}:\n{report}");
-        assert!(flat.contains(deviation.remedy()), "{habit}:\n{report}");
+        assert!(flat.contains(&expected), "{quirk}: {expected:?}:\n{report}");
+        assert!(flat.contains(deviation.remedy()), "{quirk}:\n{report}");
         let strict = [flags, &["--strict"][..]].concat();
         if deviation.fails_when_strict() {
-            fails(habit, &strict, &["--strict: ", "line ", "remedy"]);
+            fails(quirk, &strict, &["--strict: ", "line ", "remedy"]);
         } else {
-            holds(habit, &strict);
+            holds(quirk, &strict);
         }
     });
 }
@@ -218,7 +218,7 @@ fn what_cannot_be_understood_fails_with_its_line_and_a_remedy() {
             &["none of its first 5", "block-buffered", "python3 -u"],
         ),
     ];
-    of_each(&habits, |(habit, words)| fails(habit, &VC, words));
+    of_each(&habits, |(quirk, words)| fails(quirk, &VC, words));
 }
 
 #[test]

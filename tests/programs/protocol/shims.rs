@@ -73,8 +73,8 @@ fn the_shim_answers_whatever_goes_wrong_in_it() {
     let dialect = root().join("examples/dialects/shim.toml");
     let conform = ["conform", "--bin", &bin, "--dialect"];
     let output = CommandOutput::capture(sibcheck(&folder, &conform).arg(dialect));
-    let told = "got no definite response";
-    let output = output.expect(1, &[told, "JSONDecodeError"]);
+    let expected = "got no definite response";
+    let output = output.expect(1, &[expected, "JSONDecodeError"]);
     assert!(!output.stdout.contains("node failed"), "{}", output.stdout);
 }
 
@@ -92,12 +92,12 @@ fn the_shim_before_a_redis_shows_what_it_keeps() {
     let brief =
         "--seed 1 --runs 8 --ops 40 --leave-out all --shrink-for 1s --faults crash --results";
     let brief: Vec<&str> = brief.split(' ').collect();
-    let told = ["ms n1 was ", "; it restarted at "];
+    let expected = ["ms n1 was ", "; it restarted at "];
     of_each(&[(shim, 1), (&durable, 0)], |(bin, code)| {
         let results = support::empty_folder(&format!("shims-redis-{code}"));
         let check = [&["check", "--bin", bin], &dialect[..], &brief].concat();
         let output = CommandOutput::capture(sibcheck(root(), &check).arg(results));
-        let words = if *code == 1 { &told[..] } else { &[] };
+        let words = if *code == 1 { &expected[..] } else { &[] };
         output.expect(*code, words);
     });
 }

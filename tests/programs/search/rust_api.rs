@@ -40,15 +40,15 @@ fn the_number_of_runs_at_once_changes_nothing() {
         return;
     }
     for node in [CORRECT, LOSSY] {
-        let told = |jobs| {
+        let summary_with = |jobs| {
             let subject = subject(node, jobs);
             let (search, found) = campaign(&subject, jobs);
             let campaign = search.campaign();
             let found = found.map(|found| (found.seed, found.plan, found.observed.trace));
-            let shown = (subject.delivered(), subject.tolerated(), subject.leaks());
+            let statistics = (subject.delivered(), subject.tolerated(), subject.leaks());
             let folder = format!("library-{node}-{jobs}");
             let text = format!(
-                "{:?} {:?} {found:?} {shown:?}",
+                "{:?} {:?} {found:?} {statistics:?}",
                 campaign.tally, campaign.levels
             );
             // The runs differ only in the nodes' folders.
@@ -57,8 +57,8 @@ fn the_number_of_runs_at_once_changes_nothing() {
                 text.replace(&folder, ""),
             )
         };
-        let alone = told(1);
-        assert_eq!(alone, told(3), "{node}");
+        let alone = summary_with(1);
+        assert_eq!(alone, summary_with(3), "{node}");
         assert!(alone.0 == if node == CORRECT { 21 } else { alone.0 });
     }
 }

@@ -58,8 +58,8 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
         ProgramUnderTest::new(Program::new(argv, Dialect::Vc, folder))
     };
     let outcome = |subject: &ProgramUnderTest, seed| {
-        let judged = subject.run(&plan(seed), Purpose::Search).unwrap().judged;
-        judged.told.outcome()
+        let checked_run = subject.run(&plan(seed), Purpose::Search).unwrap().judged;
+        checked_run.told.outcome()
     };
     of_each(&[0, 1, 77, 123_456, 900_000_001, 31, 58], |&first| {
         let forgetful = subject(first, &[]);
@@ -70,9 +70,9 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
     let correct = subject(STRATA, &["--keep"]);
     let mut ahead = Vec::new();
     for seed in 0..STRATA {
-        let judged = correct.run(&plan(seed), Purpose::Search).unwrap().judged;
-        assert_eq!(judged.told.outcome(), Outcome::Valid, "seed {seed}");
-        ahead.push(count(&judged.run, CONTEXTS_AHEAD));
+        let checked_run = correct.run(&plan(seed), Purpose::Search).unwrap().judged;
+        assert_eq!(checked_run.told.outcome(), Outcome::Valid, "seed {seed}");
+        ahead.push(count(&checked_run.run, CONTEXTS_AHEAD));
     }
     assert!(ahead[0] == 0 && ahead[2] > 20, "{ahead:?}");
 }
@@ -107,7 +107,7 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         assert_eq!(observed.breach, None);
         observed.judged
     };
-    let violated = |judged: &CheckedRun| judged.told.outcome() == Outcome::Violated;
+    let violated = |checked_run: &CheckedRun| checked_run.told.outcome() == Outcome::Violated;
     let flags = ["--delete-all", "--no-deleted-leaves", "--winner-only"];
     of_each(&flags, |flag| {
         for first in [0, 33] {
@@ -118,10 +118,13 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
     // Clients send the revision of one of several siblings, to overwrite it or to delete the loser.
     let (mut writes, mut deletes) = (0, 0);
     for seed in 0..STRATA {
-        let judged = run(&[], seed);
-        assert!(!violated(&judged), "seed {seed}");
-        writes += count(&judged.run, "writes in place of one of several siblings");
-        deletes += count(&judged.run, "deletes of one of several siblings");
+        let checked_run = run(&[], seed);
+        assert!(!violated(&checked_run), "seed {seed}");
+        writes += count(
+            &checked_run.run,
+            "writes in place of one of several siblings",
+        );
+        deletes += count(&checked_run.run, "deletes of one of several siblings");
     }
     assert!(
         writes > 50 && deletes > 5,

@@ -103,10 +103,10 @@ fn what_was_refused_or_cut_off_is_told() {
                 return;
             }
             let output = check_picky_store(&format!("refused{flag}"), flag, arguments);
-            let told = unwrapped(&output);
-            assert_eq!(output.status.code(), Some(*code), "{flag}: {told}");
+            let report = unwrapped(&output);
+            assert_eq!(output.status.code(), Some(*code), "{flag}: {report}");
             for word in *words {
-                assert!(told.contains(word), "{flag}: {word:?} is not in {told}");
+                assert!(report.contains(word), "{flag}: {word:?} is not in {report}");
             }
         },
     );
@@ -189,16 +189,16 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
         &["--seed", "1", "--runs", "3", "--verbose"],
     );
     let text = unwrapped(&output);
-    let told = "fractions (returned 0.5 as 0), whole floats (returned 0.0 as 0)";
-    assert!(text.contains(told), "{text}");
+    let expected = "fractions (returned 0.5 as 0), whole floats (returned 0.0 as 0)";
+    assert!(text.contains(expected), "{text}");
     let output = check_picky_store(
         "values",
         "--normalise-values",
         &["--seed", "1", "--runs", "3", "--verbose"],
     );
     let text = unwrapped(&output);
-    let told = "unicode texts (returned \"cafe\\u0301\" as \"café\")";
-    assert!(text.contains(told), "{text}");
+    let expected = "unicode texts (returned \"cafe\\u0301\" as \"café\")";
+    assert!(text.contains(expected), "{text}");
 }
 
 #[test]
@@ -255,8 +255,8 @@ fn first_violation(name: &str, flag: &str, seeds: Range<u64>, left_out: Kinds) -
     };
     seeds.into_iter().find(|seed| {
         let plan = generate(&shape, &mut SeededChoices::new(*seed), String::new());
-        let judged = subject.run(&plan, Purpose::Search).unwrap().judged;
-        judged.told.outcome() == Outcome::Violated
+        let run = subject.run(&plan, Purpose::Search).unwrap().judged;
+        run.told.outcome() == Outcome::Violated
     })
 }
 

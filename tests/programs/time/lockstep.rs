@@ -251,9 +251,9 @@ fn a_program_that_is_not_there_is_told_with_a_remedy() {
         // The error is reported only once, and is the same with and without a dialect.
         let without = output_of(&folder, &check[..3]);
         assert_eq!(output.stderr, without.stderr);
-        let told = lossy_text(&output.stderr);
-        let once = told.lines().count() == 1 && told.contains(bin);
-        assert!(once && output.stdout.is_empty(), "{told}");
+        let errors = lossy_text(&output.stderr);
+        let once = errors.lines().count() == 1 && errors.contains(bin);
+        assert!(once && output.stdout.is_empty(), "{errors}");
     }
     let empty = output_of(&folder, &["check", "--bin", ""]);
     assert_eq!(empty.status.code(), Some(2));
@@ -311,10 +311,10 @@ fn nodes_that_stay_apart_are_not_waited_for_long() {
             ..Program::new(argv, Dialect::Vc, folder.clone())
         };
         let subject = ProgramUnderTest::new(program);
-        let judged = subject.run(&plan, purpose).unwrap().judged;
-        assert_eq!(judged.told.outcome(), Outcome::Violated);
+        let checked_run = subject.run(&plan, purpose).unwrap().judged;
+        assert_eq!(checked_run.told.outcome(), Outcome::Violated);
         assert_eq!(subject.real_time_because(), None);
-        let reads = judged.told.operations() - judged.run.planned;
+        let reads = checked_run.told.operations() - checked_run.run.planned;
         let rounds = reads / (plan.nodes as usize * plan.keys.len());
         // Two reads come before the wait, which takes ten rounds, or three while shrinking. On a busy machine
         // nodes may miss as many again.

@@ -54,8 +54,8 @@ fn a_program_is_run_in_virtual_time_with_the_period_of_its_timers() {
         assert_eq!(program["period_ns"], period, "{options}");
         assert_eq!(program["agrees_first"], false, "{options}");
     }
-    let asked = [&brief[..], &["--time", "lockstep"]].concat();
-    let output = check_gossip(&folder, "--gossip 0.25", &asked);
+    let in_lockstep = [&brief[..], &["--time", "lockstep"]].concat();
+    let output = check_gossip(&folder, "--gossip 0.25", &in_lockstep);
     assert_eq!(program(&output)["time"], "lockstep");
 }
 
@@ -273,10 +273,10 @@ fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
         let flags = [&brief[..], &time].concat();
         let output =
             CommandOutput::capture(&mut check_command(&folder, "python3 node.py", "1", &flags));
-        let told = output.unwrapped();
-        assert!(told.contains("it was still busy"), "{what}: {output:?}");
+        let report = output.unwrapped();
+        assert!(report.contains("it was still busy"), "{what}: {output:?}");
         assert!(
-            told.contains("real instead of virtual"),
+            report.contains("real instead of virtual"),
             "{what}: {output:?}"
         );
     }

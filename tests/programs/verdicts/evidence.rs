@@ -129,8 +129,8 @@ fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
 #[test]
 fn overtaking_is_not_asked_of_one_node() {
     let folder = empty_folder("evidence-one-node");
-    let asked = ["check", "--nodes", "1", "--faults", "reorder"];
-    let output = run_args(&folder, &asked);
+    let arguments = ["check", "--nodes", "1", "--faults", "reorder"];
+    let output = run_args(&folder, &arguments);
     assert_eq!(output.code, Some(2), "{}", output.stdout);
     assert!(
         output.stderr.contains("needs at least two nodes"),
@@ -335,13 +335,13 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
     );
     sleep(Duration::from_secs(2));
     signal(&child, "-INT");
-    let asked = Instant::now();
+    let signalled = Instant::now();
     let output = CommandOutput::new(child.wait_with_output().unwrap());
     // A second would be enough, but the machine may be busy.
     assert!(
-        asked.elapsed() < Duration::from_secs(5),
+        signalled.elapsed() < Duration::from_secs(5),
         "{:?}",
-        asked.elapsed()
+        signalled.elapsed()
     );
     output.expect(
         1,

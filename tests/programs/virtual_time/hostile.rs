@@ -91,8 +91,8 @@ fn what_never_rests_is_waited_for_as_long_as_the_patience() {
     };
     for row in RESTLESS {
         let mut traced = TracedProgram::start(row, &[&hostile, row], 1);
-        let patience = Duration::from_millis(300);
-        traced.process.set_patience(patience);
+        let timeout = Duration::from_millis(300);
+        traced.process.set_patience(timeout);
         let began = Instant::now();
         let settled = traced.process.settle(&mut traced.out);
         let waited = began.elapsed();
@@ -101,10 +101,10 @@ fn what_never_rests_is_waited_for_as_long_as_the_patience() {
             "{row}: {settled:?}"
         );
         // The wait may be longer if other tests slow it down.
-        assert!(waited < 12 * patience, "{row}: {waited:?}");
-        let ended = traced.process.stop(patience / 10, &mut traced.out);
+        assert!(waited < 12 * timeout, "{row}: {waited:?}");
+        let ended = traced.process.stop(timeout / 10, &mut traced.out);
         assert!(ended.killed, "{row}: {ended:?}");
-        assert!(began.elapsed() < 200 * patience, "{row}: ended late");
+        assert!(began.elapsed() < 200 * timeout, "{row}: ended late");
     }
 }
 
@@ -178,7 +178,7 @@ sys.stdin.read()
     for number in numbers.split(' ') {
         // Its new parent may not have waited for it yet, but this process, its tracer, has.
         let status = fs::read_to_string(format!("/proc/{number}/status")).unwrap_or_default();
-        let told_to = status.lines().find(|line| line.starts_with("TracerPid:"));
-        assert!(told_to.is_none_or(|line| line.ends_with("\t0")), "{status}");
+        let tracer = status.lines().find(|line| line.starts_with("TracerPid:"));
+        assert!(tracer.is_none_or(|line| line.ends_with("\t0")), "{status}");
     }
 }

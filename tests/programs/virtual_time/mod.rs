@@ -594,8 +594,8 @@ os.read(0, 1)
                 .process
                 .deliver("", &mut traced.out)
                 .expect("deliver");
-            let told = (use_of_clock, drift);
-            assert_eq!(traced.process.clock_was_used(), used, "{told:?}");
+            let context = (use_of_clock, drift);
+            assert_eq!(traced.process.clock_was_used(), used, "{context:?}");
         }
     }
 }

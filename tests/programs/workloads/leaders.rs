@@ -51,8 +51,8 @@ fn first_violation(mistake: &str, seed: u64, most: u64) -> Option<u64> {
     (LOWER_RUNS..most).find_map(|run| {
         let seed = seed.wrapping_add(run - LOWER_RUNS);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-        let judged = subject.run(&plan, Purpose::Search).unwrap().judged;
-        (judged.told.outcome() == Outcome::Violated).then_some(run + 1)
+        let checked_run = subject.run(&plan, Purpose::Search).unwrap().judged;
+        (checked_run.told.outcome() == Outcome::Violated).then_some(run + 1)
     })
 }
 
@@ -231,14 +231,14 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("spin", "1", 0, "dialect g-set"),
         ("topology", "3", 0, "dialect broadcast"),
     ];
-    of_each(&search::sample(3, nodes), |(node, many, code, told)| {
+    of_each(&search::sample(3, nodes), |(node, many, code, expected)| {
         let output = check_node(
             node,
             &[&["--nodes", *many, "--shrink-for", "0s"], &brief[..]].concat(),
         );
         assert_eq!(output.code, Some(*code), "{node}: {output:?}");
         let text = format!("{}{}", output.stdout, output.stderr);
-        assert!(text.contains(told), "{node}: {output:?}");
+        assert!(text.contains(expected), "{node}: {output:?}");
         assert!(!text.contains("block-buffered"), "{node}: {output:?}");
     });
 }

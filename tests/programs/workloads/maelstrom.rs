@@ -139,8 +139,8 @@ fn costs_are_measured_and_limited() {
             "--nodes", "4", "--runs", "1", "--ops", "200", "--faults", "none",
         ];
         let given = ["--latency", "50ms", "--rate", "100", "--topology", topology];
-        let asked = ["--limits", limits, "--format", "json"];
-        let all = [&check[..], &sized, &given, &asked].concat();
+        let limited = ["--limits", limits, "--format", "json"];
+        let all = [&check[..], &sized, &given, &limited].concat();
         let output = run_args(&folder, &all);
         let report: Json = serde_json::from_str(&output.stdout).unwrap();
         (output.code, report["stores"][0].clone())
@@ -284,8 +284,8 @@ fn lost_requests_to_services_show_who_does_things_twice() {
     };
     check("", "service-loss").expect(0, &["silent services", "passed 4 runs"]);
     check("--twice", "none").expect(0, &[]);
-    let told = ["violations  exact sum", "and a service was lost"];
-    check("--twice", "service-loss").expect(1, &told);
+    let expected = ["violations  exact sum", "and a service was lost"];
+    check("--twice", "service-loss").expect(1, &expected);
     let store = ["check", "--store", "dotted", "--faults", "service-loss"];
     run_args(&folder, &store).expect(2, &["uses no services"]);
 }

@@ -50,9 +50,11 @@ fn correct_stores_are_linearizable_on_one_node_and_on_three() {
             let folder = empty_folder(&format!("registers-correct-{interpreter}"));
             let node = bin(node);
             let check = ["check", "--bin", &node, "--seed", "1", "--leave-out", "all"];
-            let (code, told) = code_and_output(&folder, &[&check[..], &["--runs", "2"]].concat());
-            assert_eq!(code, Some(0), "{told}");
-            assert!(told.contains("VALID (claim linearizable)") && told.contains("dialect lin-kv"));
+            let (code, report) = code_and_output(&folder, &[&check[..], &["--runs", "2"]].concat());
+            assert_eq!(code, Some(0), "{report}");
+            assert!(
+                report.contains("VALID (claim linearizable)") && report.contains("dialect lin-kv")
+            );
             // Not every partition meets a message.
             let faults = [
                 "--faults",
@@ -62,12 +64,12 @@ fn correct_stores_are_linearizable_on_one_node_and_on_three() {
                 "4",
             ];
             let three = [&["--nodes", "3"], &faults[..]].concat();
-            let (code, told) = code_and_output(&folder, &[&check[..], &three].concat());
-            assert_eq!(code, Some(0), "{told}");
-            assert!(told.contains("VALID (claim linearizable)"), "{told}");
-            let (code, told) =
+            let (code, report) = code_and_output(&folder, &[&check[..], &three].concat());
+            assert_eq!(code, Some(0), "{report}");
+            assert!(report.contains("VALID (claim linearizable)"), "{report}");
+            let (code, report) =
                 code_and_output(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
-            assert_eq!(code, Some(0), "{told}");
+            assert_eq!(code, Some(0), "{report}");
         },
     );
 }
@@ -87,16 +89,16 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let check = ["check", "--bin", &node, "--seed", "1", "--nodes", many];
         let brief = ["--ops", "60", "--leave-out", "all", "--verbose"];
         let check = [&check[..], &brief, &SHRINK_FULLY].concat();
-        let (code, told) = code_and_output(&folder, &check);
-        assert_eq!(code, Some(1), "{told}");
-        assert!(told.contains("violations  linearizability"), "{told}");
+        let (code, report) = code_and_output(&folder, &check);
+        assert_eq!(code, Some(1), "{report}");
+        assert!(report.contains("violations  linearizability"), "{report}");
         let results = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
         let found = results.last().unwrap().unwrap().file_name();
         let saved = format!("sibcheck-results/{}", found.display());
         let plan = read_json(&folder.join(format!("{saved}/plan.json")));
         let clients = plan["clients"].as_array().unwrap();
         let steps: usize = clients.iter().map(|c| c.as_array().unwrap().len()).sum();
-        assert!(steps <= 12, "{steps} steps: {told}");
+        assert!(steps <= 12, "{steps} steps: {report}");
         assert!(
             plan.get("store").is_none(),
             "it is for no store in this process"
@@ -107,14 +109,14 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
             (&"register".into(), &"violated".into())
         );
         let history = format!("{saved}/history.jsonl");
-        let (code, told) = code_and_output(&folder, &["verify", &history, "--verbose"]);
-        assert_eq!(code, Some(1), "{told}");
-        assert!(told.contains("linearizability (key 0)"), "{told}");
+        let (code, report) = code_and_output(&folder, &["verify", &history, "--verbose"]);
+        assert_eq!(code, Some(1), "{report}");
+        assert!(report.contains("linearizability (key 0)"), "{report}");
         let plan = format!("{saved}/plan.json");
-        let (code, told) = code_and_output(&folder, &["replay", "--bin", &node, &plan]);
-        assert_eq!(code, Some(1), "{told}");
-        let (code, told) = code_and_output(&folder, &["replay", &history]);
-        assert_eq!(code, Some(1), "{told}");
+        let (code, report) = code_and_output(&folder, &["replay", "--bin", &node, &plan]);
+        assert_eq!(code, Some(1), "{report}");
+        let (code, report) = code_and_output(&folder, &["replay", &history]);
+        assert_eq!(code, Some(1), "{report}");
     });
 }
 
@@ -168,17 +170,20 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
                 "0s",
             ];
             let faults = ["--faults", "partition", "--all-faults-at-once"];
-            let (code, told) = code_and_output(&folder, &[&check[..], &brief, &faults].concat());
-            let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(told.contains(expected) && told.contains(also), "{told}");
+            let (code, report) = code_and_output(&folder, &[&check[..], &brief, &faults].concat());
+            let report = report.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(
+                report.contains(expected) && report.contains(also),
+                "{report}"
+            );
             if code == Some(0) {
                 let checked = ["no thin air", "no lost update", "convergence"];
-                assert!(checked.iter().all(|name| told.contains(name)), "{told}");
+                assert!(checked.iter().all(|name| report.contains(name)), "{report}");
             }
             assert_eq!(
                 code,
                 Some(i32::from(expected.starts_with("violations"))),
-                "{told}"
+                "{report}"
             );
         },
     );
@@ -211,12 +216,12 @@ fn writes_that_are_carried_out_twice_are_caught() {
             &[&check[..], &brief, &faults, &times, more].concat(),
         )
     };
-    let (code, told) = check("", &[]);
-    assert_eq!(code, Some(0), "{told}");
-    assert!(told.contains("dialect store-retries"), "{told}");
+    let (code, report) = check("", &[]);
+    assert_eq!(code, Some(0), "{report}");
+    assert!(report.contains("dialect store-retries"), "{report}");
     let more = ["--dialect", "store-retries", "--shrink-for", "0s"];
-    let (code, told) = check(" --by-message", &more);
-    assert_eq!(code, Some(1), "{told}");
+    let (code, report) = check(" --by-message", &more);
+    assert_eq!(code, Some(1), "{report}");
 }
 
 /// Reads say how old their answer may be. A store that answers from copies keeps no bound.
@@ -255,9 +260,10 @@ request = { type = "write", key = "${key}", value = "${value}" }
             dialect,
         ];
         let shrink = ["--shrink-for", "0s", "--verbose"];
-        let (came, told) = code_and_output(&folder, &[&check[..], &brief, &how, &shrink].concat());
-        assert!(told.contains(expected), "{told}");
-        assert_eq!(came, Some(code), "{told}");
+        let (actual_code, report) =
+            code_and_output(&folder, &[&check[..], &brief, &how, &shrink].concat());
+        assert!(report.contains(expected), "{report}");
+        assert_eq!(actual_code, Some(code), "{report}");
     }
 }
 
@@ -279,14 +285,14 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
         "3",
         "--verbose",
     ];
-    let (code, told) = code_and_output(&folder, &[&check[..], &SHRINK_FULLY].concat());
-    assert_eq!(code, Some(1), "{told}");
+    let (code, report) = code_and_output(&folder, &[&check[..], &SHRINK_FULLY].concat());
+    assert_eq!(code, Some(1), "{report}");
     assert!(
-        told.contains("shrunk      from 30 operations to 1 "),
-        "{told}"
+        report.contains("shrunk      from 30 operations to 1 "),
+        "{report}"
     );
-    let (code, told) = code_and_output(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
-    assert_eq!(code, Some(1), "{told}");
+    let (code, report) = code_and_output(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
+    assert_eq!(code, Some(1), "{report}");
 }
 
 #[test]
@@ -304,9 +310,9 @@ fn claims_that_speak_of_siblings_are_refused() {
             "--replica-monotonic applies only to siblings",
         ),
     ] {
-        let (code, told) = code_and_output(&folder, &[&check[..], flags].concat());
-        assert_eq!(code, Some(2), "{told}");
-        assert!(told.contains(words), "{told}");
+        let (code, report) = code_and_output(&folder, &[&check[..], flags].concat());
+        assert_eq!(code, Some(2), "{report}");
+        assert!(report.contains(words), "{report}");
     }
 }
 
@@ -334,19 +340,19 @@ fn a_described_dialect_of_registers_is_spoken() {
         ];
         code_and_output(&folder, &check)
     };
-    let (code, told) = check(&with(""));
-    assert_eq!(code, Some(0), "{told}");
+    let (code, report) = check(&with(""));
+    assert_eq!(code, Some(0), "{report}");
     assert!(
-        told.contains("dialect lease") && !told.contains("deletes:"),
-        "{told}"
+        report.contains("dialect lease") && !report.contains("deletes:"),
+        "{report}"
     );
     for (flag, word) in [
         (" --keeps-released", "read"),
         (" --ignores-from", "compare"),
     ] {
-        let (code, told) = check(&with(flag));
-        assert_eq!(code, Some(1), "{flag}: {told}");
-        assert!(told.contains(word), "{flag}: {told}");
+        let (code, report) = check(&with(flag));
+        assert_eq!(code, Some(1), "{flag}: {report}");
+        assert!(report.contains(word), "{flag}: {report}");
     }
 }
 
@@ -370,9 +376,9 @@ fn a_raft_store_is_linearizable_in_virtual_time() {
         "--time",
         "virtual",
     ];
-    let (code, told) = code_and_output(&folder, &[&check[..], &faults].concat());
-    assert_eq!(code, Some(0), "{told}");
-    assert!(told.contains("VALID (claim linearizable"), "{told}");
+    let (code, report) = code_and_output(&folder, &[&check[..], &faults].concat());
+    assert_eq!(code, Some(0), "{report}");
+    assert!(report.contains("VALID (claim linearizable"), "{report}");
 }
 
 #[test]
@@ -384,10 +390,10 @@ fn a_cas_that_rejects_the_current_value_is_checked() {
         let folder = empty_folder(&format!("registers-cas{flag}"));
         let node = bin(&format!("tests/fixtures/nodes/odd_registers.py {flag}"));
         let check = ["check", "--bin", &node, "--seed", "1", "--shrink-for", "0s"];
-        let (code, told) = code_and_output(&folder, &check);
-        assert_eq!(code, Some(1), "{told}");
-        assert!(told.contains("linearizability"), "{told}");
-        assert!(!told.contains("--leave-out cas"), "{told}");
+        let (code, report) = code_and_output(&folder, &check);
+        assert_eq!(code, Some(1), "{report}");
+        assert!(report.contains("linearizability"), "{report}");
+        assert!(!report.contains("--leave-out cas"), "{report}");
     }
 }
 
@@ -415,12 +421,12 @@ fn habits_of_languages_are_no_faults() {
             "1",
         ];
         let check = [&check[..], &["--runs", "6", "--verbose"]].concat();
-        let (code, told) = code_and_output(&folder, &check);
-        assert_eq!(code, Some(exit), "{told}");
+        let (code, report) = code_and_output(&folder, &check);
+        assert_eq!(code, Some(exit), "{report}");
         for word in words {
-            assert!(told.contains(word), "{flag}, {word}: {told}");
+            assert!(report.contains(word), "{flag}, {word}: {report}");
         }
-        let loose = told.contains("tolerated") && flag != "--floats";
-        assert!(!loose, "{told}");
+        let loose = report.contains("tolerated") && flag != "--floats";
+        assert!(!loose, "{report}");
     }
 }

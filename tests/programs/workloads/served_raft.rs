@@ -37,7 +37,7 @@ fn served_nodes_are_linearizable_in_virtual_time() {
 #[ignore = "long; quick: known_bugs::served_stores"]
 fn older_values_are_no_older_than_asked_for() {
     let folder = support::empty_folder("raft-older");
-    for (store, dialect, code, told) in [
+    for (store, dialect, code, expected) in [
         ("raft", "store-follower-reads", 0, "VALID"),
         ("raft", "store-own-writes", 0, "VALID"),
         (
@@ -68,6 +68,6 @@ fn older_values_are_no_older_than_asked_for() {
             "all",
         ];
         let words = [&check[..], &brief, &how, &TIMES].concat();
-        run_args(&folder, &words).expect(code, &[told]);
+        run_args(&folder, &words).expect(code, &[expected]);
     }
 }
