@@ -269,7 +269,7 @@ fn the_printed_command_gives_the_same_run() {
 }
 
 #[test]
-fn the_first_run_is_saved_when_asked_for_and_is_the_same_every_time() {
+fn the_first_run_is_saved_on_request_and_is_the_same_every_time() {
     let folder = empty_folder("first");
     let saved = |results: &str, seed: &str| {
         let store = ["--store", "dotted", "--runs", "3", "--save-first"];
@@ -288,7 +288,7 @@ fn the_first_run_is_saved_when_asked_for_and_is_the_same_every_time() {
 }
 
 #[test]
-fn histories_are_judged_by_any_claim_and_by_all() {
+fn histories_are_checked_against_any_claim_and_against_all() {
     let folder = empty_folder("claims");
     let histories = root().join("corpora/histories");
     let verify = |name: &str, flags: &[&str]| {
@@ -398,7 +398,7 @@ fn a_check_in_which_nothing_happens_is_inconclusive() {
 }
 
 #[test]
-fn wrong_usage_is_told_with_a_remedy_and_exits_with_2() {
+fn wrong_usage_is_reported_with_a_remedy_and_exits_with_2() {
     let folder = empty_folder("usage");
     for (arguments, words) in [
         (
@@ -441,7 +441,7 @@ fn wrong_usage_is_told_with_a_remedy_and_exits_with_2() {
 }
 
 #[test]
-fn bad_files_are_told_with_their_place() {
+fn bad_files_are_reported_with_their_place() {
     let folder = empty_folder("files");
     let header = "{\"sibcheck_history\":1,\"origin\":\"a test\",\"tombstones\":\"shown\",\"operations\":2}\n";
     let op = "{\"op\":0,\"client\":\"c1\",\"node\":\"n1\",\"key\":\"x\",\"invoked_ns\":0,\"completed_ns\":5,\"status\":\"ok\",\"write\":{\"value\":1}}\n";
@@ -599,7 +599,7 @@ fn verify_reads_standard_input() {
 }
 
 #[test]
-fn colours_can_be_asked_for() {
+fn colours_can_be_requested() {
     let folder = empty_folder("colour");
     let check = ["check", "--seed", "1", "--runs", "5", "--color", "always"];
     assert!(stdout(&output_of(&folder, &check)).contains('\u{1b}'));

@@ -164,7 +164,7 @@ fn a_planted_bug_can_be_found_by_hand() {
 }
 
 #[test]
-fn a_wrong_command_is_told_and_loses_nothing() {
+fn a_wrong_command_is_reported_and_loses_nothing() {
     let right = "put k a\nget k\nsiblings k\n";
     let wrong = "put k a\nput k\nkill n6\nrestart n1\nheal\n\n# nothing\nget k\nsave /\nsiblings k";
     let (message, code) = session("right", &[], right);

@@ -119,7 +119,7 @@ fn the_commands_in_the_guide_are_understood() {
 }
 
 #[test]
-fn the_examples_of_histories_are_shown_whole_and_get_their_verdicts() {
+fn the_examples_of_histories_are_quoted_whole_and_get_their_verdicts() {
     let text = fs::read_to_string(guide("histories")).unwrap();
     let blocks = text
         .split("```sh\n")

@@ -109,7 +109,7 @@ fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
 }
 
 #[test]
-fn a_clean_check_is_told_in_six_lines() {
+fn a_clean_check_is_reported_in_six_lines() {
     for store in ["versioned", "dotted"] {
         let command = format!("sibcheck check --store {store} --seed 5 --runs 40");
         let report = printed(store, &command, "");

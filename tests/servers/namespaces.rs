@@ -282,7 +282,7 @@ fn nothing_is_left_after_a_signal() {
 }
 
 #[test]
-fn a_machine_without_user_namespaces_is_told_how_to_allow_them() {
+fn without_user_namespaces_the_error_explains_how_to_allow_them() {
     if cluster().is_none() || !have("unshare") {
         return;
     }

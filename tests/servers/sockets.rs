@@ -123,7 +123,7 @@ fn peers_are_found_on_localhost_and_by_name_in_both_times() {
 }
 
 #[test]
-fn an_unreachable_server_is_told_where_it_listens() {
+fn the_report_says_where_an_unreachable_server_listens() {
     let Some(folder) = server_folder("unreachable") else {
         return;
     };

@@ -66,7 +66,7 @@ fn allowing_another_fault_leaves_the_operations_as_they_were() {
 }
 
 #[test]
-fn a_run_tells_of_each_fault_what_it_affected() {
+fn a_run_reports_what_each_fault_affected() {
     let mut affected: BTreeMap<FaultName, u64> = BTreeMap::new();
     let mut unsynced = 0;
     let store: Store = "faulty:ack-before-durable".parse().unwrap();

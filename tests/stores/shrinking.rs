@@ -64,7 +64,7 @@ fn every_planted_bug_ends_in_a_few_operations() {
 
 /// The runs of a cluster with a leader are long and have dozens of faults, and who leads depends on every message.
 #[test]
-fn a_write_that_a_leader_answered_too_early_is_shown_by_a_few_operations() {
+fn a_write_that_a_leader_answered_too_early_shrinks_to_a_few_operations() {
     let sizes = [0, 10_000, 20_000].map(|seed| {
         let (shrunk, _) = shrunk(faulty("ack-before-commit"), 3, seed, 600);
         shrunk.plan.operations()
@@ -106,7 +106,7 @@ fn shrinking_does_not_retime_a_plan_for_ever() {
 /// Earlier versions ended with 22 operations, because removing one moved the others away from the
 /// crash.
 #[test]
-fn a_lost_write_is_shown_with_the_crash_that_lost_it_and_little_else() {
+fn a_lost_write_shrinks_to_the_crash_that_lost_it_and_little_else() {
     let (shrunk, _) = shrunk(faulty("ack-before-durable"), 3, 77, u64::MAX);
     let (operations, faults) = shape_of(&shrunk.plan);
     assert!(

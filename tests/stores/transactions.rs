@@ -133,7 +133,7 @@ fn options_of_transactions_are_refused_elsewhere() {
 }
 
 #[test]
-fn a_result_folder_is_judged_by_the_level_of_its_run() {
+fn a_result_folder_is_checked_at_the_level_of_its_run() {
     let folder = empty_folder("transactions-folder");
     run_words(
         &folder,
@@ -167,7 +167,7 @@ fn a_result_folder_is_judged_by_the_level_of_its_run() {
 }
 
 #[test]
-fn small_files_are_judged_as_their_options_say() {
+fn small_files_are_checked_as_their_options_say() {
     let folder = empty_folder("transactions-small");
     let events = |all: &[(&str, u32, &str)]| {
         let line = |(kind, process, value): &(&str, u32, &str)| {

@@ -366,7 +366,7 @@ fn the_empty_argument_of_a_read_is_not_its_result() {
 }
 
 #[test]
-fn a_version_within_an_object_of_that_name_is_asked_for() {
+fn a_version_within_an_object_of_that_name_raises_a_question() {
     let history = edn(
         "1 put :value 1 > :ok :version {:number 1}; 1 put :value 2 :base X > :ok :version {:number 2}",
     );

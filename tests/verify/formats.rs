@@ -30,7 +30,7 @@ fn temporary(name: &str) -> PathBuf {
 }
 
 #[test]
-fn every_format_is_found_out_and_judged() {
+fn every_format_is_detected_and_checked() {
     for (name, exit, words) in [
         (
             "register.edn",
@@ -103,7 +103,7 @@ fn every_format_is_found_out_and_judged() {
 }
 
 #[test]
-fn several_files_are_judged_and_the_worst_decides() {
+fn several_files_are_checked_and_the_worst_decides() {
     let output = output_of(&["verify", &sample("keyed.edn"), &sample("register.log")]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     assert_eq!(stdout(&output).matches("VALID").count(), 2);
@@ -227,7 +227,7 @@ fn a_search_that_ends_early_names_its_budget() {
 }
 
 #[test]
-fn what_was_readable_is_judged_and_the_fault_is_told() {
+fn what_was_readable_is_checked_and_the_error_is_reported() {
     let whole = fs::read_to_string(sample("register.edn")).unwrap();
     let path = temporary("cut-off.edn");
     fs::write(&path, &whole[..whole.len() - 20]).unwrap();
@@ -307,7 +307,7 @@ fn what_the_memory_does_not_hold_ends_as_a_failure_of_the_machine() {
 }
 
 #[test]
-fn generated_registers_are_judged_in_every_form() {
+fn generated_registers_are_checked_in_every_form() {
     for form in ["events", "history"] {
         for (broken, exit) in [(&[][..], 0), (&["--broken"], 1)] {
             let path = temporary(&format!("registers-{form}-{exit}"));
@@ -330,7 +330,7 @@ fn generated_registers_are_judged_in_every_form() {
 }
 
 #[test]
-fn a_result_folder_is_judged_and_compared_with_its_results() {
+fn a_result_folder_is_checked_and_compared_with_its_results() {
     let folder = crate::support::empty_folder("verify-result-folder");
     let write = |name: &str, text: &str| std::fs::write(folder.join(name), text).unwrap();
     let verify = |path: &str| {

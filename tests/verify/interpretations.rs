@@ -555,7 +555,7 @@ fn a_claim_about_sessions_needs_a_client_with_two_operations() {
 }
 
 #[test]
-fn a_value_of_a_refused_cas_is_not_said_to_come_from_nobody() {
+fn a_value_of_a_refused_cas_is_not_reported_as_unwritten() {
     let folder = empty_folder("readings-refused");
     let rows = "client,op,value,expected,swapped,start,end\na,put,1,,,1,2\na,cas,18,5,false,3,4\na,get,18,,,5,6\n";
     fs::write(folder.join("rows.csv"), rows).unwrap();

@@ -23,7 +23,7 @@ const EVENTS: [[&str; 4]; 10] = [
 ];
 
 #[test]
-fn the_nemesis_is_shown_near_a_proof() {
+fn the_nemesis_appears_near_a_proof() {
     let edn = EVENTS.map(|[process, kind, f, value]| {
         format!("{{:process {process} :type {kind} :f {f} :value {value}}}\n")
     });

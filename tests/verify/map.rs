@@ -84,7 +84,7 @@ fn values_are_whole_wherever_a_chunk_ends() {
 }
 
 #[test]
-fn a_wrong_output_is_shown_with_its_input_and_line() {
+fn a_wrong_output_is_reported_with_its_input_and_line() {
     for (change, problem) in [
         (
             ".kye = 1",

@@ -90,7 +90,7 @@ for line in sys.stdin:
 }
 
 #[test]
-fn a_program_that_dies_at_its_start_is_told_once_and_first() {
+fn a_program_that_dies_at_its_start_is_reported_once_and_first() {
     if !have("python3") {
         return;
     }
@@ -124,7 +124,7 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
 }
 
 #[test]
-fn what_answers_nothing_is_told_in_few_lines() {
+fn what_answers_nothing_is_reported_in_few_lines() {
     let output = run_in(
         "cat",
         &["check", "--bin", "cat", "--response-timeout-ms", "50"],
@@ -139,7 +139,7 @@ fn what_answers_nothing_is_told_in_few_lines() {
 }
 
 #[test]
-fn a_folder_and_a_command_without_quotes_are_told_as_such() {
+fn a_folder_and_a_command_without_quotes_are_reported_as_such() {
     let output = run_in("folder", &["check", "--bin", ROOT]);
     assert_eq!(output.code, Some(2), "{output:?}");
     assert!(output.stderr.contains("it is a folder"), "{output:?}");
@@ -200,7 +200,7 @@ fn a_program_that_reads_the_report_always_gets_one_document() {
 }
 
 #[test]
-fn how_many_runs_and_nodes_there_are_is_said() {
+fn how_many_runs_and_nodes_there_are_is_reported() {
     let (bin, store) = (node("kv_store.py"), ["check", "--store", "dotted"]);
     let too_many = [
         "check",

@@ -98,7 +98,7 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
 }
 
 #[test]
-fn results_that_cannot_be_written_are_told_before_anything_starts() {
+fn results_that_cannot_be_written_are_reported_before_anything_starts() {
     let folder = empty_folder("files-results");
     fs::write(folder.join("file"), "").unwrap();
     for results in ["file", "file/below", "/dev/null", "/proc/results"] {

@@ -88,7 +88,7 @@ fn nothing_passes_beside_a_violation_in_a_junit_report() {
 }
 
 #[test]
-fn a_case_that_is_not_judged_does_not_pass_in_a_junit_report() {
+fn a_case_that_is_not_checked_does_not_pass_in_a_junit_report() {
     let folder = empty_folder("formats-unjudged");
     let case = [
         "STORE none",
@@ -151,7 +151,7 @@ fn a_junit_report_of_a_check_is_good_only_with_exit_code_0() {
 }
 
 #[test]
-fn a_junit_report_tells_of_saved_cases_and_of_demands() {
+fn a_junit_report_has_saved_cases_and_demands() {
     let folder = empty_folder("formats-cases");
     let plans = root().join("corpora/plans");
     let replayed = run_args(

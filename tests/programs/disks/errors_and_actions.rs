@@ -58,7 +58,7 @@ fn each_mistake_is_found_and_its_control_passes() {
 }
 
 #[test]
-fn a_store_is_judged_by_what_a_failed_call_leaves_on_linux() {
+fn a_store_is_checked_against_what_a_failed_call_leaves_on_linux() {
     if !have("python3") {
         return;
     }

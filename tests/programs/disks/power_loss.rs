@@ -111,7 +111,7 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
 }
 
 #[test]
-fn where_power_cannot_be_lost_that_is_said() {
+fn where_power_cannot_be_lost_that_is_reported() {
     let folder = empty_folder("power-refused");
     let store = ["check", "--store", "dotted", "--faults", "power-loss"];
     let output = run_args(&folder, &store);

@@ -268,7 +268,7 @@ def physical(stamp): return stamp >> 20
 "#;
 
 #[test]
-fn a_production_clock_passes_or_is_told_its_option() {
+fn a_production_clock_passes_or_the_report_names_its_option() {
     let low = "def physical(stamp): return (stamp - 1) >> 20";
     let limited = "own = receive\ndef receive(c, stamp): assert stamp - c['wall'] <= 250 << 20; own(c, stamp)";
     let strict =

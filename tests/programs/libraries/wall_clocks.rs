@@ -157,7 +157,7 @@ fn a_declared_resolution_shows_a_stamp_that_is_cut() {
 }
 
 #[test]
-fn a_clock_of_lamport_times_is_told_its_option() {
+fn the_report_names_the_option_for_a_clock_of_lamport_times() {
     let clock = r#"
 model, edition = "clock", 2
 def new(): return {}

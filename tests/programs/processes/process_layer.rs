@@ -395,7 +395,7 @@ while True:
 }
 
 #[test]
-fn input_that_is_never_read_is_told() {
+fn input_that_is_never_read_is_reported() {
     let Some(mut node) = TestProcess::sh("sleep 60") else {
         return;
     };
@@ -693,7 +693,7 @@ fn storms_end_in_an_error() {
 }
 
 #[test]
-fn a_storm_within_the_limits_ends_with_the_patience() {
+fn a_storm_within_the_limits_ends_at_the_timeout() {
     let Some(mut node) = TestProcess::sh("read x; while :; do echo storm; done") else {
         return;
     };

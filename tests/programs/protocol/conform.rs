@@ -39,7 +39,7 @@ fn last_line(report: &str) -> &str {
 }
 
 #[test]
-fn correct_stores_conform_whatever_their_habits() {
+fn correct_stores_conform_whatever_their_quirks() {
     if !have("python3") {
         return;
     }
@@ -138,7 +138,7 @@ fn wrong_stores_do_not_conform() {
 }
 
 #[test]
-fn nodes_that_never_talk_to_each_other_are_told_so() {
+fn nodes_that_never_talk_to_each_other_are_reported() {
     if !have("python3") {
         return;
     }
@@ -164,7 +164,7 @@ fn nodes_that_never_talk_to_each_other_are_told_so() {
 }
 
 #[test]
-fn habits_of_the_samples_are_notes_unless_strict() {
+fn quirks_of_the_samples_are_notes_unless_strict() {
     if !have("python3") {
         return;
     }
@@ -194,7 +194,7 @@ fn habits_of_the_samples_are_notes_unless_strict() {
 }
 
 #[test]
-fn a_refusal_is_told_as_one() {
+fn a_refusal_is_reported_as_one() {
     if !have("python3") {
         return;
     }

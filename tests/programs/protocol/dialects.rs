@@ -100,7 +100,7 @@ fn a_correct_kv_store_holds_and_its_dialect_is_found_out() {
 }
 
 #[test]
-fn a_read_of_no_such_key_tells_the_dialect_and_that_there_is_nothing() {
+fn a_read_of_no_such_key_reveals_the_dialect_and_that_there_is_nothing() {
     let Some(bin) = node("kv_store.py --no-such-key") else {
         return;
     };
@@ -381,7 +381,7 @@ fn a_made_up_dialect_with_deletes_is_checked_and_its_plan_replayed_without_the_f
 }
 
 #[test]
-fn tombstones_are_shown_where_the_file_says_so() {
+fn tombstones_are_returned_where_the_file_says_so() {
     let Some(bin) = node("basket_store.py --show-deleted") else {
         return;
     };
@@ -462,7 +462,7 @@ fn tombstones_may_be_removed_where_the_file_says_so() {
 }
 
 #[test]
-fn mistakes_in_a_dialect_are_told_with_file_place_and_remedy() {
+fn mistakes_in_a_dialect_are_reported_with_file_place_and_remedy() {
     let place = TestFolder::new("mistakes");
     let text = fs::read_to_string(file("vc.toml")).unwrap();
     let cases = [
@@ -499,7 +499,7 @@ fn mistakes_in_a_dialect_are_told_with_file_place_and_remedy() {
 }
 
 #[test]
-fn a_program_of_no_dialect_is_told_what_was_tried() {
+fn the_error_for_a_program_of_no_dialect_lists_what_was_tried() {
     let Some(_) = node("") else { return };
     let place = TestFolder::new("unknown");
     let node = "import json, sys\nfor line in sys.stdin:\n    m = json.loads(line); b = m['body']\n    r = {'type': 'init_ok'} if b['type'] == 'init' else {'type': 'error', 'code': 10, 'text': 'what?'}\n    print(json.dumps({'src': m['dest'], 'dest': m['src'], 'body': {**r, 'in_reply_to': b['msg_id']}}), flush=True)\n";

@@ -193,7 +193,7 @@ fn envelopes_have_an_id_as_in_maelstrom() {
 }
 
 #[test]
-fn a_program_for_one_node_is_told_the_option() {
+fn the_report_names_the_option_for_a_program_for_one_node() {
     expect_all(&[("kafka", "--faults none", 1, &["use --nodes 1"])]);
 }
 

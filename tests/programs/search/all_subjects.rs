@@ -367,7 +367,7 @@ fn kept_failures_run_first_in_every_format() {
 }
 
 #[test]
-fn a_kept_plan_accuses_no_program_of_what_it_was_not_asked() {
+fn a_kept_plan_accuses_no_program_of_what_was_not_required() {
     let folder = &subjects_project("other");
     let cluster = format!(
         "--bin '{} node --store faulty:last-writer-wins' --dialect vc --ops 30",
@@ -425,7 +425,7 @@ fn twenty_scripts_reach_every_size_at_any_speed() {
 }
 
 #[test]
-fn exceptions_are_told_apart_by_their_place() {
+fn exceptions_are_distinguished_by_their_place() {
     for (adapter, runtime) in [("throws.py", "python3"), ("throws.mjs", "node")] {
         if have(runtime) {
             let folder = &subjects_project(&format!("exceptions-{runtime}"));

@@ -216,7 +216,7 @@ fn a_death_in_a_probe_is_reported_with_its_request_and_its_log() {
 }
 
 #[test]
-fn a_slow_start_is_shown_and_its_interruption_keeps_the_logs() {
+fn a_slow_start_is_reported_and_its_interruption_keeps_the_logs() {
     let options = "--dialect broadcast --nodes 2 --node-names n1 --time real";
     let plan = "sibcheck-results/program-seed-1/plan.json";
     let commands = [
@@ -265,7 +265,7 @@ fn the_startup_timeout_also_applies_to_a_virtual_clock() {
 }
 
 #[test]
-fn a_program_that_spins_is_told_about_real_time() {
+fn real_time_is_suggested_for_a_program_that_spins() {
     let Some(folder) = first_runs_project("spins") else {
         return;
     };

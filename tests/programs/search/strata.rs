@@ -133,7 +133,7 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
 }
 
 #[test]
-fn each_stratum_shows_its_habit() {
+fn each_stratum_exercises_its_client_profile() {
     for seed in 0..10 * STRATA {
         let (plan, tame) = (plan(seed), plan(STRATA * seed + 7));
         let moves = |plan: &Plan| {

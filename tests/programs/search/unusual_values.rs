@@ -40,7 +40,7 @@ fn unwrapped(output: &Output) -> String {
 }
 
 #[test]
-fn values_that_are_lost_for_their_size_are_found_if_asked_for() {
+fn values_that_are_lost_for_their_size_are_found_on_request() {
     if !have("python3") {
         return;
     }
@@ -64,7 +64,7 @@ fn values_that_are_lost_for_their_size_are_found_if_asked_for() {
 }
 
 #[test]
-fn what_was_refused_or_cut_off_is_told() {
+fn what_was_refused_or_cut_off_is_reported() {
     let brief = [
         "--seed",
         "1",
@@ -161,7 +161,7 @@ fn a_context_of_another_key_replaces_nothing() {
 }
 
 #[test]
-fn what_a_program_does_not_take_is_told_and_not_drawn() {
+fn what_a_program_does_not_take_is_reported_and_not_drawn() {
     if !have("python3") {
         return;
     }

@@ -160,7 +160,7 @@ fn a_classic_mistake_is_caught_shrunk_saved_and_replayed() {
 }
 
 #[test]
-fn a_node_that_fails_is_told_with_what_and_where() {
+fn a_node_that_fails_is_reported_with_what_and_where() {
     if !have("python3") {
         return;
     }
@@ -221,7 +221,7 @@ fn a_node_that_fails_is_told_with_what_and_where() {
 }
 
 #[test]
-fn oddities_are_tolerated_and_told() {
+fn oddities_are_tolerated_and_reported() {
     if !have("python3") {
         return;
     }
@@ -237,7 +237,7 @@ fn oddities_are_tolerated_and_told() {
 }
 
 #[test]
-fn a_program_that_is_not_there_is_told_with_a_remedy() {
+fn a_program_that_is_not_there_is_reported_with_a_remedy() {
     let folder = empty_folder("programs-absent");
     for bin in ["no-such-program-here", "./no-such-file"] {
         let check = ["check", "--bin", bin, "--dialect", "vc"];
@@ -363,7 +363,7 @@ fn a_store_that_replicates_some_time_after_a_write_is_waited_for() {
 /// Earlier versions restarted all nodes in this case, and all but the first waited for an `init`
 /// forever.
 #[test]
-fn the_first_node_may_be_restarted_before_anything_is_asked() {
+fn the_first_node_may_be_restarted_before_any_request() {
     if !have("python3") {
         return;
     }
@@ -463,7 +463,7 @@ const HOLDS: [Option<i32>; 2] = [Some(0), Some(0)];
 const CAUGHT: [Option<i32>; 2] = [Some(1), Some(1)];
 
 #[test]
-fn the_python_examples_are_judged_right() {
+fn the_python_examples_get_the_right_verdicts() {
     if have("python3") {
         let node = |file: &str| format!("python3 {}", example(file));
         assert_eq!(check_example("py", &node("python/vc_store.py")), HOLDS);
@@ -475,7 +475,7 @@ fn the_python_examples_are_judged_right() {
 }
 
 #[test]
-fn the_javascript_examples_are_judged_right() {
+fn the_javascript_examples_get_the_right_verdicts() {
     if have("node") {
         let node = |file: &str| format!("node {}", example(file));
         assert_eq!(check_example("js", &node("javascript/dvv_store.js")), HOLDS);
@@ -487,7 +487,7 @@ fn the_javascript_examples_are_judged_right() {
 }
 
 #[test]
-fn the_go_example_is_judged_right() {
+fn the_go_example_gets_the_right_verdict() {
     // `go --version` is a usage error, but it shows that Go is installed.
     if have("go") {
         let binary = empty_folder("programs-go-build").join("dvv_store");
@@ -502,7 +502,7 @@ fn the_go_example_is_judged_right() {
 }
 
 #[test]
-fn the_rust_example_is_judged_right() {
+fn the_rust_example_gets_the_right_verdict() {
     let binary = crate::support::rust_example("vc_store");
     assert_eq!(check_example("rust", binary.to_str().unwrap()), HOLDS);
 }

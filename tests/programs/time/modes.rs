@@ -253,7 +253,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
 }
 
 #[test]
-fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
+fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_reported() {
     if !have("python3") {
         return;
     }
@@ -460,7 +460,7 @@ fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found()
 }
 
 #[test]
-fn a_program_whose_dialect_does_not_say_how_is_not_told_to_leave() {
+fn a_program_whose_dialect_does_not_say_how_gets_no_request_to_leave() {
     let folder = empty_folder("time-no-members");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
     let check = [

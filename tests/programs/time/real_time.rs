@@ -123,7 +123,7 @@ fn a_faulty_node_is_caught_in_real_time() {
 }
 
 #[test]
-fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
+fn a_program_that_is_never_idle_is_checked_in_real_time_and_the_report_says_so() {
     let spin =
         "def spin():\n    while True: pass\nthreading.Thread(target=spin, daemon=True).start()";
     let node = NODE.replace("# BEFORE", spin);
@@ -217,7 +217,7 @@ fn answers_that_a_timer_delays_come_in_time() {
 }
 
 #[test]
-fn a_node_that_dies_or_stays_silent_in_real_time_is_told() {
+fn a_node_that_dies_or_stays_silent_in_real_time_is_reported() {
     let node = NODE.replace(
         "    say(m",
         "    if b.get(\"msg_id\", 0) > 9: sys.exit(3)\n    say(m",

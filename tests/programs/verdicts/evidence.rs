@@ -127,7 +127,7 @@ fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
 }
 
 #[test]
-fn overtaking_is_not_asked_of_one_node() {
+fn overtaking_is_not_required_of_one_node() {
     let folder = empty_folder("evidence-one-node");
     let arguments = ["check", "--nodes", "1", "--faults", "reorder"];
     let output = run_args(&folder, &arguments);
@@ -237,7 +237,7 @@ fn check_text(name: &str, program: &str, flags: &[&str]) -> (PathBuf, CommandOut
 }
 
 #[test]
-fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
+fn a_failing_node_is_shrunk_saved_and_checked_on_what_it_did_before() {
     if !have("python3") {
         return;
     }
@@ -271,7 +271,7 @@ fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
 }
 
 #[test]
-fn a_store_that_refuses_every_write_is_said_to_do_so() {
+fn a_store_that_refuses_every_write_is_reported_as_such() {
     if !have("python3") {
         return;
     }
@@ -353,7 +353,7 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
 }
 
 #[test]
-fn what_was_interrupted_is_never_said_to_hold() {
+fn what_was_interrupted_is_never_reported_as_valid() {
     of_each(&[("-INT", 130), ("-TERM", 143)], |&(name, code)| {
         let folder = empty_folder(&format!("evidence-interrupt{name}"));
         let child = start(

@@ -85,7 +85,7 @@ const RESTLESS: [&str; 11] = [
 ];
 
 #[test]
-fn what_never_rests_is_waited_for_as_long_as_the_patience() {
+fn what_is_never_idle_is_waited_for_until_the_timeout() {
     let Some(hostile) = hostile("restless", &[]) else {
         return;
     };

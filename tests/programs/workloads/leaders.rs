@@ -209,7 +209,7 @@ fn check_node(node: &str, arguments: &[&str]) -> CommandOutput {
 }
 
 #[test]
-fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
+fn nodes_are_probed_with_their_peers_and_their_mistakes_are_named() {
     if !have("python3") {
         return;
     }

@@ -122,7 +122,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
 
 /// A store in which the last writer wins is not linearizable. It is told which claim it keeps, and is right by that.
 #[test]
-fn stores_that_promise_less_are_judged_by_what_they_promise() {
+fn stores_that_promise_less_are_checked_against_what_they_promise() {
     let cases = [
         (
             "",
@@ -400,7 +400,7 @@ fn a_cas_that_rejects_the_current_value_is_checked() {
 /// Differences between languages in numbers and equality are not faults of a store. If no read was ever
 /// answered with a value, the report says so.
 #[test]
-fn habits_of_languages_are_no_faults() {
+fn quirks_of_languages_are_no_errors() {
     if !have("python3") {
         return;
     }

@@ -35,7 +35,7 @@ fn served_nodes_are_linearizable_in_virtual_time() {
 /// Any node answers reads whose clients accept an older value, or only want their own writes.
 #[test]
 #[ignore = "long; quick: known_bugs::served_stores"]
-fn older_values_are_no_older_than_asked_for() {
+fn older_values_are_no_older_than_requested() {
     let folder = support::empty_folder("raft-older");
     for (store, dialect, code, expected) in [
         ("raft", "store-follower-reads", 0, "VALID"),
