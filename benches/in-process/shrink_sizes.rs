@@ -54,8 +54,11 @@ fn main() {
     );
     println!("| --- | --- | --- | --- | --- | --- |");
     for store in stores {
-        let (mut sizes, mut early, mut faults) = (Vec::new(), Vec::new(), Vec::new());
-        let (mut tries, mut seconds) = (Vec::new(), Vec::new());
+        let mut sizes = Vec::new();
+        let mut early = Vec::new();
+        let mut faults = Vec::new();
+        let mut tries = Vec::new();
+        let mut seconds = Vec::new();
         for seed in (0..seeds).map(|seed| seed * APART) {
             let campaign = Runs {
                 store,

@@ -223,7 +223,11 @@ impl HistoryGenerator {
     fn write(&mut self, client: usize, node: usize, key: usize) {
         let tag = self.operations.len() as u64;
         let blind = self.load.writes == Writes::Blind;
-        let known = self.last[client][key].clone().filter(|_| !blind);
+        let known = if blind {
+            None
+        } else {
+            self.last[client][key].clone()
+        };
         let (sources, mut entries) = known
             .map_or((Vec::new(), vec![0; self.counters.len()]), |(id, seen)| {
                 (vec![id], seen)

@@ -17,7 +17,9 @@ struct Folder(PathBuf);
 
 impl Folder {
     fn new(name: &str) -> Option<Self> {
-        namespaces::cluster().filter(|_| have("python3"))?;
+        if namespaces::cluster().is_none() || !have("python3") {
+            return None;
+        }
         let folder = empty_folder(&format!("crashes-{name}"));
         for file in ["crashes.py", "over_tcp.py"] {
             fs::copy(format!("{TEST_NODES}/{file}"), folder.join(file)).unwrap();

@@ -72,7 +72,8 @@ fn a_conflict_is_shrunk_kept_and_replayed() {
         )
         .expect(1, &[]),
     );
-    let (finding, rows) = (&store["violation"], store["covers"].as_array().unwrap());
+    let finding = &store["violation"];
+    let rows = store["covers"].as_array().unwrap();
     let violation = &finding["verdict"]["log_violation"];
     assert_eq!(
         [&store["outcome"], &finding["verdict"]["outcome"]],

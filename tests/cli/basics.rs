@@ -74,7 +74,8 @@ fn short_help_fits_a_screen_and_long_help_has_headings() {
                 .unwrap(),
         )
     };
-    let (short, long) = (help("-h"), help("--help"));
+    let short = help("-h");
+    let long = help("--help");
     assert!(short.lines().count() <= 24, "{short}");
     assert_eq!(short.matches("\n      --").count(), 13, "{short}");
     let (common, others) = long.split_once("\nRuns:\n").unwrap();

@@ -56,7 +56,8 @@ fn each_kind_of_finding_has_an_example() {
     let histories = cases.filter_map(|case| Some((case.judge(None).unwrap().evidence?, case.path)));
     for (checked, path) in histories.chain([bank(root)]) {
         for (at, violation) in checked.violations().iter().enumerate() {
-            let (explanation, timeline) = (violation.explanation(), violation.timeline());
+            let explanation = violation.explanation();
+            let timeline = violation.timeline();
             assert!(
                 explanation.summary.split(' ').count() <= MAX_WORDS,
                 "{explanation}"

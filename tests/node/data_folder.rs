@@ -97,7 +97,8 @@ impl DurableNode {
 
     fn end(mut self) -> NodeExit {
         drop(self.input);
-        let (mut output, mut errors) = (String::new(), String::new());
+        let mut output = String::new();
+        let mut errors = String::new();
         self.output.read_to_string(&mut output).unwrap();
         let mut stderr = self.child.stderr.take().unwrap();
         stderr.read_to_string(&mut errors).unwrap();
@@ -136,7 +137,8 @@ fn what_was_acknowledged_is_there_after_a_kill() {
             for life in 0..3u64 {
                 let mut node = start();
                 for number in 0..WRITES {
-                    let (key, value) = (format!("key-{}", number % 7), life * WRITES + number);
+                    let key = format!("key-{}", number % 7);
+                    let value = life * WRITES + number;
                     node.send(
                         &json!({"type": "dvv_update", "msg_id": value, "key": key, "value": value}),
                     );
@@ -274,7 +276,8 @@ fn a_folder_of_another_store_or_version_and_one_in_use_are_refused_at_once() {
     refuses("dynamo:3-1-1", "the quorums 3-2-2");
     let header = folder.join("node.json");
     let text = fs::read_to_string(&header).unwrap();
-    let (format, next) = ("\"sibcheck_node_format\":2", "\"sibcheck_node_format\":3");
+    let format = "\"sibcheck_node_format\":2";
+    let next = "\"sibcheck_node_format\":3";
     assert!(text.contains(format), "{text}");
     fs::write(&header, text.replace(format, next)).unwrap();
     refuses("dynamo", "it has format 3, and this version reads format 2");

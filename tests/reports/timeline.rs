@@ -87,10 +87,8 @@ fn a_replay_saves_its_run_beside_the_evidence() {
         return;
     };
     check_once(&folder, "Logs", ONE_NODE).expect(1, &[]);
-    let (original, plan) = (
-        read(&folder, "timeline.txt"),
-        format!("{FINDING}/plan.json"),
-    );
+    let original = read(&folder, "timeline.txt");
+    let plan = format!("{FINDING}/plan.json");
     let cases = replay(&folder, "Logs", "out --list").stdout;
 
     run_script(&folder, &format!("mkdir corpus && cp {plan} corpus")).expect(0, &[]);

@@ -306,7 +306,8 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
         entry
     }
     fn read(&self) -> impl Serialize {
-        let (all, mut latest) = (self.applied(), BTreeMap::<_, Vec<&LogEntry>>::new());
+        let all = self.applied();
+        let mut latest = BTreeMap::<_, Vec<&LogEntry>>::new();
         for entry in &all {
             let supersedes = |other: &&LogEntry| {
                 other.key == entry.key
@@ -529,10 +530,8 @@ fn the_script_in_the_manual_replays() {
 #[test]
 fn kept_scripts_run_first_and_a_known_panic_is_excused() {
     let folder = crate::support::empty_folder("libraries-kept");
-    let (buggy, correct) = (
-        Library::siblings::<DottedStore<'p'>>,
-        Library::siblings::<DottedStore<' '>>,
-    );
+    let buggy = Library::siblings::<DottedStore<'p'>>;
+    let correct = Library::siblings::<DottedStore<' '>>;
     let problem = library_check().library(buggy()).unwrap_err();
     std::fs::write(folder.join("panic.json"), problem.plan().unwrap()).unwrap();
     let check = library_check().kept(&folder).runs(100);

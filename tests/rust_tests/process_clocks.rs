@@ -21,7 +21,8 @@ use crate::{
 type CausalHistory = BTreeSet<(String, usize)>;
 
 fn inclusion(a: &CausalHistory, b: &CausalHistory) -> Option<Ordering> {
-    let (after, before) = (!a.is_subset(b), !b.is_subset(a));
+    let after = !a.is_subset(b);
+    let before = !b.is_subset(a);
     (!after || !before).then(|| after.cmp(&before))
 }
 

@@ -26,7 +26,9 @@ const SERVER: &str = "--time virtual --network namespaces";
 const ECHO: &str = "--dialect echo --nodes 1 --faults none --ops 2 --runs 1";
 
 fn machine_project(name: &str) -> Option<PathBuf> {
-    namespaces::cluster().filter(|_| have("python3"))?;
+    if namespaces::cluster().is_none() || !have("python3") {
+        return None;
+    }
     let folder = empty_folder(&format!("machine-{name}"));
     fs::copy(format!("{TEST_NODES}/machine.py"), folder.join("node.py")).unwrap();
     Some(folder)
@@ -64,7 +66,8 @@ fn small_programs_agree_natively_as_nodes_and_as_servers() {
     let Some(folder) = machine_project("table") else {
         return;
     };
-    let (source, node) = (format!("{TEST_NODES}/machine.c"), folder.join("node"));
+    let source = format!("{TEST_NODES}/machine.c");
+    let node = folder.join("node");
     if !compiled(
         "cc",
         &[
@@ -274,7 +277,8 @@ fn prints_take_no_time() {
     };
     for seed in 1..4 {
         let [quiet, printing] = ["quiet", "prints"].map(|mode| {
-            let (node, results) = (bin(&format!("GroupCommit {mode}")), format!("{mode}{seed}"));
+            let node = bin(&format!("GroupCommit {mode}"));
+let results = format!("{mode}{seed}");
             run_script(&folder, &format!("sibcheck check {SERVER} --dialect unique-ids --nodes 1 --faults none --ops 20 --runs 1 --seed {seed} {node} --save-first --results {results}")).expect(0, &[]);
             saved(&folder, &results, "trace.jsonl")
         });
@@ -411,10 +415,8 @@ fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
         r#"test "$TOKEN,$MODE,$OTHER" = "hunter2,a b,""#,
     )
     .unwrap();
-    let (node, outer) = (
-        bin("Command sh expects"),
-        "export TOKEN=hunter2 MODE=outer OTHER=1",
-    );
+    let node = bin("Command sh expects");
+    let outer = "export TOKEN=hunter2 MODE=outer OTHER=1";
     for role in [
         "--time lockstep",
         "--time real --network namespaces",
@@ -449,9 +451,12 @@ fn env_restricts_the_variables_and_no_inherited_value_is_saved() {
 
 #[test]
 fn random_device_repeats_or_the_report_says_otherwise() {
-    let Some(folder) = machine_project("random").filter(|_| have("c++")) else {
+    let Some(folder) = machine_project("random") else {
         return;
     };
+    if !have("c++") {
+        return;
+    }
     let source = "#include <cstdio>\n#include <random>\nint main() { std::printf(\"drawn %u\", std::random_device()()); }";
     fs::write(folder.join("draw.cpp"), source).unwrap();
     let build = r#"c++ -c -fPIC draw.cpp && c++ draw.o -o plain && c++ -s -static-libstdc++ draw.o -o stripped &&
@@ -477,9 +482,12 @@ fn random_device_repeats_or_the_report_says_otherwise() {
 
 #[test]
 fn as_process_one_sibcheck_reaps_orphans_and_keeps_its_exit_code() {
-    let Some(folder) = machine_project("init").filter(|_| have("unshare")) else {
+    let Some(folder) = machine_project("init") else {
         return;
     };
+    if !have("unshare") {
+        return;
+    }
     // A zombie can still be signalled.
     let script = "orphan=$(sleep 0.1 & echo $!); while kill -0 $orphan; do sleep 0.01; done";
     fs::write(folder.join("orphan"), script).unwrap();

@@ -266,8 +266,10 @@ fn nothing_is_left_after_a_signal() {
         eventually(|| named("--serve").len() == 3);
         let helpers = named(sibcheck_process::NAMESPACE_COMMAND);
         send(run.id().cast_signed(), signal).unwrap();
-        for helper in helpers.into_iter().filter(|_| hits_helpers) {
-            let _ = send(helper, signal);
+        if hits_helpers {
+            for helper in helpers {
+                let _ = send(helper, signal);
+            }
         }
         run.wait().unwrap();
         eventually(|| processes_in(&folder).is_empty());

@@ -286,12 +286,16 @@ fn an_upgrade_is_an_action_of_the_shim_for_registers() {
 #[test]
 #[ignore = "long; quick: streams_survive_all_faults_and_one_seed_gives_one_trace"]
 fn etcd_survives_all_faults() {
-    let Some(folder) = server_folder("etcd").filter(|_| have("etcd")) else {
+    let Some(folder) = server_folder("etcd") else {
         return;
     };
+    if !have("etcd") {
+        return;
+    }
     let etcd = bin("examples/servers/etcd.py", "");
     // Fewer runs may leave a fault without any effect.
-    let (seed, runs) = (search::seed(), search::size(200).max(8));
+    let seed = search::seed();
+    let runs = search::size(200).max(8);
     let faults = "partition,reorder,loss,pause,stop,crash,power-loss,clock";
     let options = format!("--dialect lin-kv --faults {faults} --seed {seed} --runs {runs}");
     run_line(&folder, &format!("{VIRTUAL} {etcd} {options}")).expect(0, &["VALID"]);
@@ -300,10 +304,14 @@ fn etcd_survives_all_faults() {
 #[test]
 #[ignore = "long; quick: a_pattern_passes_only_if_it_was_tested"]
 fn etcd_logs_one_leader_in_each_term() {
-    let Some(folder) = server_folder("etcd-logs").filter(|_| have("etcd")) else {
+    let Some(folder) = server_folder("etcd-logs") else {
         return;
     };
-    let (seed, runs) = (search::seed(), search::size(50).max(8));
+    if !have("etcd") {
+        return;
+    }
+    let seed = search::seed();
+    let runs = search::size(50).max(8);
     let options = format!("--all-faults-at-once --seed {seed} --runs {runs}");
     let profile = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/profiles/etcd.toml");
     run_line(&folder, &format!("check --profile {profile} {options}")).expect(0, &["VALID"]);

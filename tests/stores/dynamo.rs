@@ -63,7 +63,8 @@ fn keeps(store: Store, shape: Shape, seed: u64, runs: u64) -> Tally {
     let (tally, failure) = campaign.run();
     if let Some(failure) = failure {
         let violation = failure.observed.judged.told.violations()[0];
-        let (seed, sentence) = (failure.seed, violation.sentence());
+        let seed = failure.seed;
+        let sentence = violation.sentence();
         panic!("{label}, seed {seed}: {}: {sentence}", violation.invariant);
     }
     assert_eq!(

@@ -35,7 +35,8 @@ fn assert_neighbours_pass(store: Store, plan: &Plan, name: &str) -> usize {
 #[test]
 fn those_of_the_corpus() {
     let cases = corpus::find(&root().join("corpora/plans")).unwrap();
-    let (plans, runs) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let plans = AtomicUsize::new(0);
+    let runs = AtomicUsize::new(0);
     of_each(&cases, |case| {
         let plan = Plan::read(&fs::read_to_string(&case.path).unwrap()).unwrap();
         let own = plan.store.unwrap();

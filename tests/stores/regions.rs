@@ -106,7 +106,8 @@ fn long_planted_bugs_are_caught_within_twenty_runs() {
         });
         let mut runs: Vec<_> = runs.collect();
         runs.sort_unstable();
-        let (median, worst) = (runs[runs.len() / 2], runs[runs.len() - 1]);
+        let median = runs[runs.len() / 2];
+        let worst = runs[runs.len() - 1];
         println!("{bug}: median {median}, worst {worst}");
 
         // Some medians are near the bound, so that other seeds would often exceed it by chance.

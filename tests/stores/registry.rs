@@ -31,7 +31,8 @@ fn a_planted_bug_is_caught_saved_replayed_and_merged_under_its_name() {
     assert!(!bugs.is_empty());
     // Quick runs take about two. The corpus has a plan for each, which `neighbours.rs` also runs on the correct store.
     of_each(&search::sample(bugs.len().div_ceil(2), bugs), |store| {
-        let (name, breaks) = (store.to_string(), store.breaks().unwrap().name());
+        let name = store.to_string();
+        let breaks = store.breaks().unwrap().name();
         let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));
         let run = |words: &[&str]| run_args(&folder, words);
         let check = ["check", "--store", &name, "--seed", "1", "--runs", "200"];

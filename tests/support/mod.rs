@@ -386,7 +386,8 @@ pub(crate) fn of_each<T: Sync>(all: &[T], action: impl Fn(&T) + Sync) {
 /// The README and the pages of the manual.
 pub(crate) fn manual() -> Vec<PathBuf> {
     let root = root();
-    let (mut pages, mut folders) = (vec![root.join("README.md")], vec![root.join("docs")]);
+    let mut pages = vec![root.join("README.md")];
+    let mut folders = vec![root.join("docs")];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();

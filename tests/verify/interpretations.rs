@@ -24,8 +24,9 @@ struct RegisterCall {
 
 /// Operations that overlap their neighbours. Violation 0 is none.
 fn history(seed: u64, violation: u64) -> Vec<RegisterCall> {
-    let (mut random, mut held, mut all) =
-        (Random::new(seed, Purpose::Operations), None, Vec::new());
+    let mut random = Random::new(seed, Purpose::Operations);
+    let mut held = None;
+    let mut all = Vec::new();
     let read = |value| RegisterCall {
         is_read: true,
         value,
@@ -100,20 +101,16 @@ fn spelt(operations: &[RegisterCall], spelling: usize) -> String {
         },
     ) in (0_u64..).zip(operations)
     {
-        let (start, end, kind, is_missing) = (
-            2 * client,
-            2 * client + 3,
-            ["ok", "fail", "info"][status],
-            status == 0 && value.is_none(),
-        );
-        let (f, code) = (
-            if is_read { "get" } else { "put" },
-            if is_missing {
-                404
-            } else {
-                [200, 412, 503][status]
-            },
-        );
+        let start = 2 * client;
+        let end = 2 * client + 3;
+        let kind = ["ok", "fail", "info"][status];
+        let is_missing = status == 0 && value.is_none();
+        let f = if is_read { "get" } else { "put" };
+        let code = if is_missing {
+            404
+        } else {
+            [200, 412, 503][status]
+        };
         let cell = |value: Option<u64>| value.map(|value| value.to_string()).unwrap_or_default();
         let conditional = |mut record: Json| {
             record
@@ -132,12 +129,12 @@ fn spelt(operations: &[RegisterCall], spelling: usize) -> String {
             (_, time) => time.to_string(),
         };
         for (at, kind, value) in [
-            (start, "invoke", value.filter(|_| !is_read)),
+            (start, "invoke", if is_read { None } else { value }),
             (end, kind, value),
-        ]
-        .into_iter()
-        .filter(|_| spelling < 5)
-        {
+        ] {
+            if spelling >= 5 {
+                break;
+            }
             let plain = (
                 if is_read { "read" } else { "write" },
                 value.map_or("nil".to_owned(), |value| value.to_string()),
@@ -160,7 +157,7 @@ fn spelt(operations: &[RegisterCall], spelling: usize) -> String {
                 },
             ));
         }
-        let input = conditional(json!({"Op": f, "Value": value.filter(|_| !is_read)}));
+        let input = conditional(json!({"Op": f, "Value": if is_read { None } else { value }}));
         let porcupine = |output| {
             json!({"ClientId": client, "Input": input, "Output": output, "Call": start, "Return": end}).to_string()
         };
@@ -171,7 +168,8 @@ fn spelt(operations: &[RegisterCall], spelling: usize) -> String {
             6 => porcupine(json!({"Value": value, "Error": if status == 0 { "" } else { "timeout" }})),
             7 => porcupine(json!({"Value": value.unwrap_or(0), "Exists": !is_missing, "Ok": status == 0})),
             _ => {
-                let (f, status) = (expected.map_or(f, |_| "CAS"), if spelling == 8 { ["OK", "failed", "timeout"][status].to_owned() } else { code.to_string() });
+                let f = expected.map_or(f, |_| "CAS");
+let status = if spelling == 8 { ["OK", "failed", "timeout"][status].to_owned() } else { code.to_string() };
                 format!("{client};{f};k;{};{};{status};{};{}", cell(value), cell(expected), time(start), time(end))
             }
         };

@@ -141,7 +141,9 @@ fn main() -> io::Result<()> {
                 let peer = node
                     .peers
                     .get(usize::try_from(below(node.peers.len() as u64)).unwrap_or(0));
-                if let Some(peer) = peer.filter(|_| !node.store.is_empty()) {
+                if let Some(peer) = peer
+                    && !node.store.is_empty()
+                {
                     send(
                         &node.name,
                         peer,

@@ -201,7 +201,8 @@ fn a_program_that_reads_the_report_always_gets_one_document() {
 
 #[test]
 fn how_many_runs_and_nodes_there_are_is_reported() {
-    let (bin, store) = (node("kv_store.py"), ["check", "--store", "dotted"]);
+    let bin = node("kv_store.py");
+    let store = ["check", "--store", "dotted"];
     let too_many = [
         "check",
         "--bin",

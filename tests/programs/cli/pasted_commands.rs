@@ -46,7 +46,11 @@ fn assert_repeats(folder: &Path, arguments: &[&str]) {
     let json = stdout_of(folder, &[arguments, &["--format", "json"]].concat());
     let json: Json = serde_json::from_str(&json).unwrap();
     let name = report.lines().nth(1).and_then(|line| line.split_once(':'));
-    let Some((name, _)) = name.filter(|_| report.contains("VIOLATED")) else {
+    assert!(
+        report.contains("VIOLATED"),
+        "nothing is violated:\n{report}"
+    );
+    let Some((name, _)) = name else {
         panic!("nothing is violated:\n{report}");
     };
     assert!(

@@ -51,7 +51,8 @@ fn names(cases: &[TestCase], wanted: NonSuccessKind) -> Vec<&str> {
 #[test]
 fn a_junit_report_of_a_history_is_good_only_with_exit_code_0() {
     let folder = empty_folder("formats-histories");
-    let (mut good, mut bad) = (0, 0);
+    let mut good = 0;
+    let mut bad = 0;
     for case in search::sample(
         3,
         sibcheck::corpus::find(&root().join("corpora/histories")).unwrap(),

@@ -577,10 +577,8 @@ fn nothing_that_a_program_says_acts() {
         env!("CARGO_MANIFEST_DIR"),
         "/tests/fixtures/nodes/hostile.py"
     );
-    let (case, file) = (
-        "TIMEOUT_MS 300\nIN {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}\nIN {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"vc_read\",\"key\":\"x\",\"msg_id\":2}}\nOUT {\"dest\":\"c1\",\"body\":{\"type\":\"vc_read_ok\",\"values\":[1]}}\n",
-        "case.txt",
-    );
+    let case = "TIMEOUT_MS 300\nIN {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}\nIN {\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"vc_read\",\"key\":\"x\",\"msg_id\":2}}\nOUT {\"dest\":\"c1\",\"body\":{\"type\":\"vc_read_ok\",\"values\":[1]}}\n";
+    let file = "case.txt";
     fs::write(folder.join(file), case).unwrap();
     let check = |behaviour: &str, more: &[&str]| {
         let bin = format!("python3 {node} {behaviour} '\u{1b}[2J\u{9b}\nFORGED'");

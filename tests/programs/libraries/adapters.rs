@@ -212,10 +212,8 @@ fn shards_jobs_and_formats_agree() {
         return;
     }
     for (bug, code, words) in [("pass", 0, "60 scripts"), ("return", 1, "3. n")] {
-        let (folder, check) = (
-            adapter_project("shards", "a.py", &PYTHON.replace("BUG", bug)),
-            "check --library a.py --seed 1 --runs 60",
-        );
+        let folder = adapter_project("shards", "a.py", &PYTHON.replace("BUG", bug));
+        let check = "check --library a.py --seed 1 --runs 60";
         let json = |line: &str| {
             serde_json::from_str::<Json>(&run_line(&folder, line).expect(code, &[]).stdout).unwrap()
         };

@@ -21,7 +21,10 @@ const STORE: &str = include_str!("../../fixtures/adapters/store.py");
 
 /// Checks an adapter with further lines, for each row of lines, exit code and words of the report.
 fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
-    for (lines, code, words) in rows.iter().filter(|_| have("python3")) {
+    if !have("python3") {
+        return;
+    }
+    for (lines, code, words) in rows {
         let folder = empty_folder(&format!("clocks-{name}"));
         fs::write(folder.join("a.py"), format!("{adapter}{lines}\n")).unwrap();
         run_line(&folder, "check --library a.py --seed 1 --runs 100").expect(*code, &[words]);

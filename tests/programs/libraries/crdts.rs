@@ -41,7 +41,10 @@ const BAG: &str = r#"const bag = { model: "opaque", edition: 2, operations: ["ad
 
 /// Checks an adapter with further lines, for each row of lines, exit code and words of the report.
 fn check_each(file: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
-    for (lines, code, words) in rows.iter().filter(|_| have("python3") && have("node")) {
+    if !have("python3") || !have("node") {
+        return;
+    }
+    for (lines, code, words) in rows {
         let folder = adapter_project(file, file, &format!("{adapter}{lines}\n"));
         let output = run_line(
             &folder,
@@ -321,10 +324,10 @@ var Adapter = map[string]any{"model": "counter", "edition": 2, "duplicates": fal
   public static int increment(int[] r, int n) { r[0] += n; return n; }
   public static int transaction(int[] r, Runnable body) { int old = r[0]; body.run(); return r[0] - old; } }"#;
     for (tool, file, source) in [("go", "sum.go", go), ("javac", "Sum.java", java)] {
-        for (sign, code) in [("- old", 0), ("+ old", 1)]
-            .into_iter()
-            .filter(|_| have(tool))
-        {
+        if !have(tool) {
+            continue;
+        }
+        for (sign, code) in [("- old", 0), ("+ old", 1)] {
             run_line(
                 &adapter_project("sum", file, &source.replace("- old", sign)),
                 &format!("check --library {file} --seed 1 --runs 30"),
@@ -356,10 +359,10 @@ fn no_process_of_an_adapter_is_left() {
     let starts = "import fcntl, os, subprocess\nlock = open('lock', 'w')\nfcntl.flock(lock, fcntl.LOCK_SH)\n\
                   subprocess.Popen(['sleep', '90'], stdout=lock, start_new_session=True)\n\
                   subprocess.Popen(['sleep', '90'], stdout=lock, env={})\n";
-    for end in ["", "def new(node): os.kill(os.getppid(), 9)"]
-        .into_iter()
-        .filter(|_| have("python3"))
-    {
+    if !have("python3") {
+        return;
+    }
+    for end in ["", "def new(node): os.kill(os.getppid(), 9)"] {
         let folder = adapter_project("orphans", "a.py", &format!("{MAP}{starts}{end}"));
         run_line(&folder, "check --library a.py --runs 3 --jobs 1");
         assert!(folder.join("lock").exists());

@@ -163,10 +163,8 @@ fn keeping_all_results_leaves_marks_and_other_adapters_alone() {
     if !have("python3") {
         return;
     }
-    let (loses, throws) = (
-        format!("{SET}def apply(r, item): pass"),
-        format!("{SET}def add(r, item): assert not r; return apply(r, item)"),
-    );
+    let loses = format!("{SET}def apply(r, item): pass");
+    let throws = format!("{SET}def add(r, item): assert not r; return apply(r, item)");
     let folder = project("marks", &[("x/a.py", &loses), ("y/a.py", &throws)]);
     check_adapter(&folder, "x/a.py").expect(1, &[]);
     check_adapter(&folder, "y/a.py").expect(4, &[]);

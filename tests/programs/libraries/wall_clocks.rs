@@ -71,7 +71,10 @@ const MAPS: [(&str, &str, &str, [&str; 2]); 4] = [
 
 fn check_ties(name: &str, languages: usize, seeds: u64) {
     for (tool, file, source, [right, wrong]) in &MAPS[..languages] {
-        for seed in (0..seeds).filter(|_| have(tool)) {
+        if !have(tool) {
+            continue;
+        }
+        for seed in 0..seeds {
             let check = format!(
                 "check --library {file} --seed {} --runs 100",
                 1 + seed * 100_000

@@ -335,10 +335,10 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
 
 #[test]
 fn a_made_up_dialect_with_deletes_is_checked_and_its_plan_replayed_without_the_file() {
-    let (Some(good), Some(bad)) = (
-        node("basket_store.py"),
-        node("basket_store.py --forget-receipts"),
-    ) else {
+    let Some(good) = node("basket_store.py") else {
+        return;
+    };
+    let Some(bad) = node("basket_store.py --forget-receipts") else {
         return;
     };
     let place = TestFolder::new("basket");

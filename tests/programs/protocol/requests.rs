@@ -78,9 +78,8 @@ fn every_request_has_the_fields_of_its_description() {
         let is_combined = name.starts_with("store-2pc") || name == "store-mixed";
         let all = Dialect::all().iter().map(Dialect::name);
         let mixed = all.filter(|other| name == "store-mixed" && other.starts_with("store-"));
-        let tables = (parts.into_iter().filter(|_| is_combined))
-            .chain(mixed)
-            .chain([name]);
+        let parts = if is_combined { &parts[..] } else { &[] };
+        let tables = parts.iter().copied().chain(mixed).chain([name]);
         let mut messages: Vec<_> = tables.flat_map(described).collect();
         if name != "store-mixed" {
             // A later table replaces the message of an earlier one.

@@ -116,7 +116,8 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         }
     });
     // Clients send the revision of one of several siblings, to overwrite it or to delete the loser.
-    let (mut writes, mut deletes) = (0, 0);
+    let mut writes = 0;
+    let mut deletes = 0;
     for seed in 0..STRATA {
         let checked_run = run(&[], seed);
         assert!(!violated(&checked_run), "seed {seed}");
@@ -135,7 +136,8 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
 #[test]
 fn each_stratum_exercises_its_client_profile() {
     for seed in 0..10 * STRATA {
-        let (plan, tame) = (plan(seed), plan(STRATA * seed + 7));
+        let tame = plan(STRATA * seed + 7);
+        let plan = plan(seed);
         let moves = |plan: &Plan| {
             let pairs = plan.clients.iter().flat_map(|steps| steps.windows(2));
             pairs.filter(|pair| pair[0].node != pair[1].node).count()
