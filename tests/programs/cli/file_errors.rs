@@ -39,9 +39,9 @@ fn what_has_no_end_is_refused_with_its_bound() {
         (&["replay", "history.jsonl"], "no known format"),
     ] {
         let output = sibcheck(&folder, &[]).args(arguments).output().unwrap();
-        let result = support::stderr(&output);
-        assert_eq!(output.status.code(), Some(2), "{arguments:?}: {result}");
-        assert!(result.contains(bound), "{arguments:?}: {result}");
+        let errors = support::stderr(&output);
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}: {errors}");
+        assert!(errors.contains(bound), "{arguments:?}: {errors}");
     }
 }
 
@@ -54,9 +54,9 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
             .args(["generate", what, "--output", "/dev/full"])
             .output()
             .unwrap();
-        let result = support::stderr(&output);
-        assert_eq!(output.status.code(), Some(5), "{result}");
-        assert!(result.contains("No space left"), "{result}");
+        let errors = support::stderr(&output);
+        assert_eq!(output.status.code(), Some(5), "{errors}");
+        assert!(errors.contains("No space left"), "{errors}");
         // Files are limited to 8 blocks of 512 or 1,024 bytes, so writing fails as on a full disk.
         let program = env!("CARGO_BIN_EXE_sibcheck");
         let command = format!(
@@ -68,9 +68,9 @@ fn a_full_disk_leaves_no_file_that_looks_whole() {
             .current_dir(&folder)
             .output()
             .unwrap();
-        let result = support::stderr(&output);
-        assert_eq!(output.status.code(), Some(5), "{result}");
-        assert!(result.contains("history"), "{result}");
+        let errors = support::stderr(&output);
+        assert_eq!(output.status.code(), Some(5), "{errors}");
+        assert!(errors.contains("history"), "{errors}");
         assert_eq!(inside(&folder), [""; 0]);
     }
     // An existing file stays unchanged.
@@ -109,11 +109,11 @@ fn results_that_cannot_be_written_are_reported_before_anything_starts() {
                 .args(what)
                 .output()
                 .unwrap();
-            let result = support::stderr(&output);
-            assert_eq!(output.status.code(), Some(5), "{results}: {result}");
+            let errors = support::stderr(&output);
+            assert_eq!(output.status.code(), Some(5), "{results}: {errors}");
             assert!(
-                result.contains(results) && result.contains("--results"),
-                "{result}"
+                errors.contains(results) && errors.contains("--results"),
+                "{errors}"
             );
             assert!(output.stdout.is_empty());
         }

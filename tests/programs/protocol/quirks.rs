@@ -1,6 +1,6 @@
-//! Tests the habits of real nodes: each habit in `tests/fixtures/nodes/quirks.py`, with the real binary.
+//! Tests the quirks of real nodes: each quirk in `tests/fixtures/nodes/quirks.py`, with the real binary.
 //!
-//! A habit is either harmless, or tolerated and counted (and a failure under `--strict`), or a failure whose
+//! A quirk is either harmless, or tolerated and counted (and a failure under `--strict`), or a failure whose
 //! message names the node, the line, what was expected and what to do. None may pass without a message if it
 //! is not harmless.
 
@@ -13,7 +13,7 @@ use sibcheck_driver::driver::Deviation;
 
 use crate::support::{self, empty_folder, have, lossy_text, of_each, search};
 
-/// Checks a node with a habit, in its own folder. The accepted kinds of values are not detected, since other
+/// Checks a node with a quirk, in its own folder. The accepted kinds of values are not detected, since other
 /// tests cover that.
 fn check_quirk(quirk: &str, flags: &[&str]) -> (Option<i32>, String) {
     let folder = empty_folder(&format!(
