@@ -5,8 +5,6 @@
 
 use std::{fs, path::Path};
 
-use serde_json::Value as Json;
-
 use crate::support::{self, CommandOutput, empty_folder, have, read_json, root, run_args, search};
 
 const PAGE: &str = include_str!("../../docs/guide/ci.md");

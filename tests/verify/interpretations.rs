@@ -10,7 +10,7 @@ use sibcheck_base::random::{Purpose, Random};
 use crate::support::{
     empty_folder, have,
     histories::{edn, verify},
-    run_line,
+    run_line, search,
 };
 
 #[derive(Clone, Copy)]

@@ -73,7 +73,7 @@ fn a_refusal_that_has_found_an_unwritten_value_is_a_question() {
     let first = "cas,4,77,9,false put,2,,, get,2,,,";
     for start in ["--initial 77", "--absent 77", "--preloaded"] {
         let flags = format!("--field cas:replaced-value=prev {start}");
-        check("value,prev,expected,swapped", first, &flags).expect(0, &[]);
+        verify_table("value,prev,expected,swapped", first, &flags).expect(0, &[]);
     }
 }
 
