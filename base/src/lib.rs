@@ -12,6 +12,7 @@ pub mod interrupt;
 pub mod invariant;
 pub mod names;
 pub mod node_clock;
+pub mod numbers;
 pub mod outside;
 #[cfg(test)]
 #[path = "../../tests/support/property_tests.rs"]

@@ -8,12 +8,12 @@ use std::{
 
 use indicatif::{ProgressBar, ProgressStyle};
 use sibcheck_base::{
+    numbers::count,
     outside::Outside,
     registry::{Registry, lock},
     stopwatch::Stopwatch,
 };
 use sibcheck_driver::driver::ClusterStatus;
-use sibcheck_reports::words::count;
 
 use super::output;
 

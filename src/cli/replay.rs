@@ -7,12 +7,12 @@ use std::{
 };
 
 use clap::Args;
-use sibcheck_base::{outside, temporary::Temporary};
+use sibcheck_base::{numbers::count, outside, temporary::Temporary};
 use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::{KeptCase, pool};
-use sibcheck_reports::{Replayed, ReportContent, words::count};
+use sibcheck_reports::{Replayed, ReportContent};
 
 use super::{
     Exit, Failure,

@@ -2,9 +2,8 @@
 
 use std::fmt::Write as _;
 
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_clocks::Actor;
-use sibcheck_reports::words::count;
 use sibcheck_simulator::nodes::node_name;
 use sibcheck_stores::dynamo::{Ring, ring};
 

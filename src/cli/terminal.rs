@@ -7,11 +7,10 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_base::{interrupt::Interrupt, registry::lock};
+use sibcheck_base::{interrupt::Interrupt, numbers::count, registry::lock};
 use sibcheck_campaign::OnRun;
 use sibcheck_driver::program_under_test::Logging;
 use sibcheck_engine::Progress;
-use sibcheck_reports::words::count;
 
 use super::{
     Failure, output,

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use sibcheck_base::{files, outside};
+use sibcheck_base::{files, numbers::count, outside};
 use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
-use sibcheck_reports::{LibraryFinding, page, words::count};
+use sibcheck_reports::{LibraryFinding, page};
 
 use super::write_folder;
 use crate::{

@@ -2,14 +2,17 @@
 
 use std::path::Path;
 
-use sibcheck_base::outside::{self, Outside};
+use sibcheck_base::{
+    numbers::count,
+    outside::{self, Outside},
+};
 use sibcheck_campaign::OnRun;
 use sibcheck_engine::{Account, Engine, Progress, Shard, StopRule};
 use sibcheck_libraries::{
     Finding, Host, LibraryError, Machine, Script, Search,
     target::{Frontend, Scripts},
 };
-use sibcheck_reports::{CheckedLibrary, exit::Failure, words::count};
+use sibcheck_reports::{CheckedLibrary, exit::Failure};
 
 use super::{Results, SearchContext, SubjectSearch, kept::cases_in};
 use crate::{

@@ -2,7 +2,10 @@
 
 use std::{path::PathBuf, rc::Rc, time::Duration};
 
-use sibcheck_base::outside::{self, Outside};
+use sibcheck_base::{
+    numbers::count,
+    outside::{self, Outside},
+};
 use sibcheck_campaign::{
     Assumptions, Breach, CampaignState, FirstFailure, Origin, Search, Subject, kept,
     schedule::{Request, Sizes},
@@ -11,7 +14,7 @@ use sibcheck_engine::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
-use sibcheck_reports::{Basis, Checked, exit::Failure, words::count};
+use sibcheck_reports::{Basis, Checked, exit::Failure};
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{SearchContext, kept::KeptPlans, pool_folder::PoolFolder};

@@ -1,6 +1,6 @@
 //! Names likely causes of a violation that the run shows and its history does not.
 
-use crate::words::count;
+use sibcheck_base::numbers::count;
 use sibcheck_simulator::{facts::Fact, runner::Run};
 
 /// A sentence for each likely cause that arose in the run of a proof.

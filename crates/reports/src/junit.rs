@@ -14,10 +14,8 @@ use crate::{
     levels::Levels,
     phrases,
     summary::{self, Item, ItemOutcome},
-    words::count,
     writer::{ReportContent, Writer},
 };
-use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{
     AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict, by_claim::ByClaim,
     explanation::Moment, judged::Violated,
@@ -27,6 +25,10 @@ use std::sync::Arc;
 
 use quick_junit::{
     NonSuccessKind, Property, Report as Document, TestCase, TestCaseStatus, TestSuite,
+};
+use sibcheck_base::{
+    numbers::count,
+    outside::{Outside, OutsideLines, path},
 };
 
 /// The report: one XML document for all results.

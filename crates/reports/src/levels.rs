@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use sibcheck_base::numbers::count;
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::{
     AnyJudged, Judged, Outcome,
     transactions::{Level, Transaction},
     verdict::Reason,
 };
-
-use crate::words::count;
 
 /// The verdict, if it is on transactions and has not been withheld.
 fn transactions(checked: &dyn AnyJudged) -> Option<&Judged<Transaction>> {

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_libraries::{Model, Statistics, target::Verdict};
 
+use crate::json::objects;
 use crate::results::{CheckedLibrary, LibraryFinding, exit::Exit};
-use crate::{json::objects, words::count};
 
 /// The proof and the rows as text.
 pub(super) fn details(found: &LibraryFinding, verbose: bool) -> String {

@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{
+    numbers::{count, thousands},
+    outside::Outside,
+};
 use sibcheck_campaign::Tally;
 use sibcheck_engine::{KeptResult, KeptState};
 
 use crate::results::{
     Basis, Checked, Condition, Proof, Replayed, Report, Setting, cases::CaseFile, exit::Exit,
 };
-use crate::words::{count, thousands};
 
 /// The state, the name and the result of all kept cases that passed together, and of each other one.
 pub(super) fn kept_rows(report: &Report) -> Vec<(KeptState, String, String)> {

@@ -5,16 +5,15 @@ use crate::results::{
     conform, exit::Exit,
 };
 use crate::{
-    human,
-    levels::Levels,
-    phrases,
-    unchecked_invariants::UncheckedInvariants,
-    words::{count, thousands, uncoloured},
+    human, levels::Levels, phrases, unchecked_invariants::UncheckedInvariants, words::uncoloured,
     writer::ReportContent,
 };
-use sibcheck_base::outside::{Outside, OutsideLines, path};
 use sibcheck_checkers::{AnyJudged, Object, Outcome, by_claim::ByClaim};
 
+use sibcheck_base::{
+    numbers::{count, thousands},
+    outside::{Outside, OutsideLines, path},
+};
 use sibcheck_engine::KeptState;
 
 /// The width of proofs in columns.

@@ -4,8 +4,8 @@
 //! which node was first; the answers of the commands show that. The ring determines which node plays which
 //! part.
 
+use sibcheck_base::numbers::count;
 use sibcheck_checkers::Outcome;
-use sibcheck_reports::words::count;
 use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::{
     Base, Store,

@@ -1,7 +1,7 @@
 //! Describes requests and their answers in words.
 
+use sibcheck_base::numbers::count;
 use sibcheck_checkers::{history::Status, registers::history::Action, shown};
-use sibcheck_reports::words::count;
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, node_name},
     simulation::Nanos,

@@ -3,7 +3,8 @@
 use anstyle::{AnsiColor, Style};
 use sibcheck_checkers::Outcome;
 
-pub(super) use crate::words::{count, thousands, wrapped};
+pub(super) use crate::words::wrapped;
+pub(super) use sibcheck_base::numbers::{count, thousands};
 
 pub(super) const BOLD: Style = Style::new().bold();
 

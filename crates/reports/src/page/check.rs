@@ -6,10 +6,12 @@ use crate::{
     levels::Levels,
     phrases, timeline,
     unchecked_invariants::UncheckedInvariants,
-    words::thousands,
 };
 use maud::{Markup, html};
-use sibcheck_base::outside::{self, Outside, OutsideLines};
+use sibcheck_base::{
+    numbers::thousands,
+    outside::{self, Outside, OutsideLines},
+};
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::simulation::FaultName;

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use sibcheck_base::sorting::Order;
+use sibcheck_base::{numbers::count, sorting::Order};
 use sibcheck_checkers::AnyJudged;
 
 use crate::{
     timeline::{self, Category, TimelineRow},
-    words::{count, shortened},
+    words::shortened,
 };
 
 /// The limits for the rows of one page.

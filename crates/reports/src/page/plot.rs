@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::words::{count, thousands};
 use maud::{Markup, html};
+use sibcheck_base::numbers::{count, thousands};
 use sibcheck_checkers::{
     AnyJudged,
     explanation::moment,

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::words::{count, thousands};
 use maud::{Markup, html};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{
+    numbers::{count, thousands},
+    outside::Outside,
+};
 use sibcheck_campaign::Situations;
 use sibcheck_checkers::{
     AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::What,

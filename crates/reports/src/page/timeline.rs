@@ -3,7 +3,7 @@
 //! For registers the rows follow the longest valid order, each with the register's value after it.
 
 use maud::{Markup, html};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_checkers::{
     AnyJudged, Invariant,
     history::{OpId, Status, TimeNs},
@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 };
 
 use super::{diagram::short, layout::pixels};
-use crate::{picture::Picture, words::count};
+use crate::picture::Picture;
 
 /// The most rows of each kind.
 const MAX_ROWS: usize = 20;

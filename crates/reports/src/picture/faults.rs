@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
+use sibcheck_base::numbers::count;
 use sibcheck_checkers::{
     AnyJudged,
     explanation::What,
     history::{self, FaultKind, Party, TimeNs},
 };
-
-use crate::words::count;
 
 use super::steps::Steps;
 

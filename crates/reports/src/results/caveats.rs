@@ -1,6 +1,6 @@
 //! Caveats of a verdict: too few runs, important situations that never occurred, or runs that may not repeat.
 
-use crate::words::count;
+use sibcheck_base::numbers::count;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     facts::Fact,

@@ -1,13 +1,15 @@
 //! What a verdict covers: a row for everything that a replicated store goes through, which was tested or says why not.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{
+    numbers::{count, thousands},
+    outside::Outside,
+};
 use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
 use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
 use super::{Checked, Proof};
-use crate::words::{count, thousands};
 
 /// Something that every store goes through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

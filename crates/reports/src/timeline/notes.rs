@@ -1,10 +1,10 @@
 //! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
-use sibcheck_base::{outside::Outside, traceback};
+use sibcheck_base::{numbers::count, outside::Outside, traceback};
 use sibcheck_campaign::annotation::{self, Annotation, Kind};
 use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock};
 
-use crate::words::{count, shortened, wrapped};
+use crate::words::{shortened, wrapped};
 
 /// The most notes on files, and the characters of each. The timeline has them all.
 const MAX_FILE_NOTES: usize = 4;
