@@ -9,7 +9,7 @@ use sibcheck_driver::{
     program_under_test::ProgramUnderTest,
 };
 use sibcheck_engine::Policy;
-use sibcheck_reports::{
+use sibcheck_results::{
     conform::{CaseResult, Conformed, Ran, Report},
     exit::{Exit, Failure},
 };

@@ -30,7 +30,7 @@ use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
 use sibcheck_node::{Server, serve};
-use sibcheck_reports::cases::{CaseFile, Judged, Kind};
+use sibcheck_results::cases::{CaseFile, Judged, Kind};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{InvariantName, Plan, PlanError},

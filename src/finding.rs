@@ -6,7 +6,8 @@ use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
     Assumptions, Breach, FirstFailure, Observed, Reproduction, Subject, reproduce_and_shrink,
 };
-use sibcheck_reports::{Proof, kept_by_both, timeline};
+use sibcheck_reports::{kept_by_both, timeline};
+use sibcheck_results::Proof;
 use sibcheck_simulator::{facts::Fact, plans::Shrunk};
 
 use crate::observer::{Observer, SavedRun, SavedRuns};

@@ -144,7 +144,7 @@ fn what_must_not_be_there_is_not_there() {
 }
 
 /// Every crate by its folder, with the crates that it may use, directly or through those.
-const CRATES: [(&str, &[&str]); 18] = [
+const CRATES: [(&str, &[&str]); 19] = [
     ("base", &[]),
     ("engine", &["base"]),
     ("checkers", &["base"]),
@@ -161,9 +161,10 @@ const CRATES: [(&str, &[&str]); 18] = [
     ("crates/process", &["base", "crates/ptrace"]),
     ("crates/driver", &["crates/process", "crates/campaign"]),
     (
-        "crates/reports",
+        "crates/results",
         &["crates/importers", "libraries", "crates/driver"],
     ),
+    ("crates/reports", &["crates/results"]),
     ("crates/demo", &["crates/reports"]),
     (".", &["crates/oracles", "crates/demo", "crates/node"]),
 ];

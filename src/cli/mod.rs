@@ -67,7 +67,7 @@ use crate::{job::flag, results};
 use command_line::CommandLine;
 use format::{GivenFormat, report_failure};
 
-pub use sibcheck_reports::exit::{Exit, Failure};
+pub use sibcheck_results::exit::{Exit, Failure};
 
 /// Checks whether a replicated store, a clock or a CRDT keeps its promises.
 #[derive(Debug, Parser)]

@@ -12,7 +12,8 @@ use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::{KeptCase, pool};
-use sibcheck_reports::{Replayed, ReportContent};
+use sibcheck_reports::ReportContent;
+use sibcheck_results::Replayed;
 
 use super::{
     Exit, Failure,

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::{Claim, Outcome, shown, transactions::Level};
 use sibcheck_importers::import::{Described, Remark, edn_to_json};
-use sibcheck_reports::{Found, Judgement};
+use sibcheck_results::{Found, Judgement};
 
 use super::Failure;
 use crate::settings::Claimed;

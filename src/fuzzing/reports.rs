@@ -15,9 +15,8 @@ use sibcheck_checkers::{
     judge, registers, strongest,
 };
 use sibcheck_importers::import::{Options, import};
-use sibcheck_reports::{
-    FORMATS, Found, Judgement, Page, ReportContent, Source, Verified, json as json_report,
-};
+use sibcheck_reports::{FORMATS, Page, ReportContent, json as json_report};
+use sibcheck_results::{Found, Judgement, Source, Verified};
 use sibcheck_simulator::{
     plans::Plan,
     protocol::{Case, parse_line},

@@ -16,7 +16,7 @@ use std::{
 use sibcheck_base::{outside, random::mixed};
 use sibcheck_campaign::Limits;
 use sibcheck_engine::{Mode, Policy, Shard, pool::processors};
-use sibcheck_reports::exit::Failure;
+use sibcheck_results::exit::Failure;
 
 #[cfg(feature = "programs")]
 use crate::settings::{NamedDialect, Options};

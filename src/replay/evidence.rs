@@ -10,7 +10,8 @@ use serde_json::Value as Json;
 use sibcheck_base::{outside, registry::lock, traceback};
 use sibcheck_campaign::Observed;
 use sibcheck_checkers::{AnyJudged, history::OpId};
-use sibcheck_reports::{ReplayedRun, cases::Kind, timeline};
+use sibcheck_reports::timeline;
+use sibcheck_results::{ReplayedRun, cases::Kind};
 use sibcheck_simulator::plans::Plan;
 
 use crate::{

@@ -21,7 +21,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{KeptCase, KeptState, Replay};
 use sibcheck_libraries::Finding;
-use sibcheck_reports::{
+use sibcheck_results::{
     ReplayedRun,
     cases::{Judged, Kind},
     exit::{Exit, Failure},

@@ -3,7 +3,7 @@
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::kept::{KeptPlan, MAX_MEASURING_TIME, Reliability};
 use sibcheck_engine::pool::processors;
-use sibcheck_reports::exit::Failure;
+use sibcheck_results::exit::Failure;
 use sibcheck_simulator::nodes::StoreUnderTest;
 
 use crate::{

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use sibcheck_base::{outside, stopwatch::Stopwatch};
 use sibcheck_checkers::Outcome;
 use sibcheck_libraries::{Finding, Host, Machine, Replay, Script, replay};
-use sibcheck_reports::{
+use sibcheck_results::{
     cases::Judged,
     exit::{Exit, Failure},
 };

@@ -10,7 +10,8 @@ use std::{
 use sibcheck_base::{files, outside};
 use sibcheck_campaign::{Observed, annotation, kept};
 
-use sibcheck_reports::{exit::Failure, json, page, timeline};
+use sibcheck_reports::{json, page, timeline};
+use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::{InvariantName, Plan};
 
 use crate::corpus::{

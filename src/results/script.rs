@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use sibcheck_base::{files, numbers::count, outside};
 use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
-use sibcheck_reports::{LibraryFinding, page};
+use sibcheck_reports::page;
+use sibcheck_results::LibraryFinding;
 
 use super::write_folder;
 use crate::{

@@ -7,7 +7,7 @@ use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
-use sibcheck_reports::{Checked, Condition, Setting, exit::Failure};
+use sibcheck_results::{Checked, Condition, Setting, exit::Failure};
 use sibcheck_simulator::{plans::Guarantee, workloads::Dialect};
 
 use super::{

@@ -4,7 +4,7 @@ use sibcheck_base::numbers::count;
 use sibcheck_campaign::{CampaignState, Search};
 use sibcheck_checkers::Claim;
 use sibcheck_driver::program_under_test::Experiment;
-use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState};
+use sibcheck_results::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState};
 use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
 
 use crate::{

@@ -4,7 +4,7 @@ use std::{path::Path, rc::Rc};
 
 use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
 use sibcheck_engine::{Engine, Progress, Shard, StopRule};
-use sibcheck_reports::{Row, exit::Failure};
+use sibcheck_results::{Row, exit::Failure};
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     simulation::FaultName,

@@ -9,7 +9,7 @@ use sibcheck_campaign::{
 };
 use sibcheck_checkers::history::Status;
 use sibcheck_engine::{KeptCase, Mode, Replay};
-use sibcheck_reports::exit::Failure;
+use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::Shape;
 
 use super::SearchContext;

@@ -12,7 +12,7 @@ use sibcheck_libraries::{
     Finding, Host, LibraryError, Machine, Script, Search,
     target::{Frontend, Scripts},
 };
-use sibcheck_reports::{CheckedLibrary, exit::Failure};
+use sibcheck_results::{CheckedLibrary, exit::Failure};
 
 use super::{Results, SearchContext, SubjectSearch, kept::cases_in};
 use crate::{

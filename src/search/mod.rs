@@ -21,7 +21,7 @@ mod repeat;
 pub(crate) mod stores;
 
 use sibcheck_engine::{Progress, Shard, StopRule, next_target};
-use sibcheck_reports::{
+use sibcheck_results::{
     Report,
     exit::{Exit, Failure},
 };

@@ -14,7 +14,7 @@ use sibcheck_engine::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
-use sibcheck_reports::{Basis, Checked, exit::Failure};
+use sibcheck_results::{Basis, Checked, exit::Failure};
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{SearchContext, kept::KeptPlans, pool_folder::PoolFolder};

@@ -15,7 +15,7 @@ use sibcheck_base::{
     random::stable_hash,
     sorting::Order,
 };
-use sibcheck_reports::exit::Failure;
+use sibcheck_results::exit::Failure;
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     workloads::Dialect,

@@ -4,7 +4,7 @@ use sibcheck_base::{outside::Outside, sorting::Order, stopwatch::Stopwatch, temp
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::driver::ClusterStatus;
 use sibcheck_engine::{KeptCase, Progress, Shard, StopRule, is_required};
-use sibcheck_reports::{Checked, exit::Failure};
+use sibcheck_results::{Checked, exit::Failure};
 use sibcheck_simulator::plans::Guarantee;
 
 use super::{

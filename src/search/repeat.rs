@@ -4,7 +4,7 @@ use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Search, Subject as _, WantedFaults, schedule::Sizes};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::Shard;
-use sibcheck_reports::{Checked, Report};
+use sibcheck_results::{Checked, Report};
 use sibcheck_simulator::{
     plans::{Date, Guarantee, Shape, Time},
     workloads::WorkloadName,
@@ -46,7 +46,7 @@ pub(super) fn add_commands(
         .map(command)
         .collect::<Vec<_>>()
         .join(" && ");
-    report.job = Some(sibcheck_reports::JobRecord {
+    report.job = Some(sibcheck_results::JobRecord {
         mode: job.mode,
         subject: job.selector.to_string(),
         options: job.other_flags().concat(),

@@ -1,7 +1,7 @@
 //! The built-in stores of a job.
 
 use sibcheck_campaign::schedule::store_runs;
-use sibcheck_reports::{Report, exit::Failure};
+use sibcheck_results::{Report, exit::Failure};
 use sibcheck_simulator::{nodes::StoreUnderTest, plans::Shape};
 use sibcheck_stores::Store;
 

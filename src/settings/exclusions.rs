@@ -2,7 +2,7 @@
 
 use sibcheck_campaign::Subject as _;
 use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
-use sibcheck_reports::{
+use sibcheck_results::{
     Aspect, Row,
     RowState::{self, DoesNotApply, NotPromised, NotRequested, NotTested},
 };

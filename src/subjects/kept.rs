@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use sibcheck_base::{files, outside};
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_engine::KeptCase;
-use sibcheck_reports::exit::Failure;
+use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::Plan;
 
 /// The files of a finding with its plan, after and before shrinking.

@@ -14,7 +14,7 @@ use sibcheck_libraries::{
     Adapter, Contract, Host, Language, LibraryError, Machine, Script, Toolchain, Watchdog,
 };
 use sibcheck_process::{GUARD_COMMAND, Guardian};
-use sibcheck_reports::exit::{Exit, Failure};
+use sibcheck_results::exit::{Exit, Failure};
 
 use crate::{
     job::{Selector, flag},

@@ -9,7 +9,7 @@ use sibcheck_base::outside;
 use sibcheck_campaign::{Breach, Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_driver::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
 use sibcheck_engine::Policy;
-use sibcheck_reports::exit::{Exit, Failure};
+use sibcheck_results::exit::{Exit, Failure};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     runner::Shortfall,

@@ -9,7 +9,7 @@ use sibcheck_base::{files, outside};
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::Claim;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
-use sibcheck_reports::exit::Failure;
+use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::{Guarantee, Plan, Time};
 
 use super::program::{falls_back, look_up};

@@ -7,10 +7,11 @@ use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
 use crate::support::{blocks::compare, root};
 
 /// The files with the types.
-const SOURCES: [&str; 8] = [
+const SOURCES: [&str; 9] = [
     "crates/reports/src/json/objects.rs",
-    "crates/reports/src/basis.rs",
-    "crates/reports/src/covers.rs",
+    "crates/results/src/basis.rs",
+    "crates/results/src/covers.rs",
+    "crates/results/src/job.rs",
     "engine/src/account.rs",
     "engine/src/kept.rs",
     "libraries/src/search.rs",

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 use sibcheck_engine::Mode;
-
-use crate::results::JobRecord;
+use sibcheck_results::JobRecord;
 
 /// What a report's printed command and its `part` tell of its job. A replay has only the latter.
 pub(crate) fn job_of(report: &Json) -> JobRecord {

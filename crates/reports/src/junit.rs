@@ -4,12 +4,6 @@
 //! case or a demand. What was not exercised never passes: an invariant that had nothing to test is skipped,
 //! and if this makes the outcome inconclusive, there is an error.
 
-use crate::results::{
-    Checked, CheckedLibrary, Found, Judgement, Proof, Replayed, Report, Verified,
-    caveats::caveats,
-    conform::{self, CaseResult},
-    exit::Failure,
-};
 use crate::{
     levels::Levels,
     phrases,
@@ -29,6 +23,12 @@ use quick_junit::{
 use sibcheck_base::{
     numbers::count,
     outside::{Outside, OutsideLines, path},
+};
+use sibcheck_results::{
+    Checked, CheckedLibrary, Found, Judgement, Proof, Replayed, Report, Verified,
+    caveats::caveats,
+    conform::{self, CaseResult},
+    exit::Failure,
 };
 
 /// The report: one XML document for all results.

@@ -1,6 +1,6 @@
 //! Reports on campaigns and verdicts, for people and for programs.
 //!
-//! Commands return their results as values, and [`FORMATS`] has the formats in which these are written. The
+//! Commands return the values of `sibcheck-results`, and [`FORMATS`] has the formats in which these are written. The
 //! formats only render and decide nothing.
 //!
 //! This crate is internal: users depend on `sibcheck`.
@@ -36,7 +36,6 @@ mod part;
 #[cfg(feature = "command-line")]
 mod phrases;
 pub mod picture;
-pub mod results;
 #[cfg(feature = "command-line")]
 mod shards;
 #[cfg(feature = "command-line")]
@@ -51,7 +50,6 @@ mod writer;
 #[cfg(feature = "programs")]
 pub use causes::causes;
 pub use human::verdict;
-pub use results::*;
 pub use weaker_claims::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {

@@ -6,9 +6,9 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_libraries::{Model, Statistics, target::Verdict};
+use sibcheck_results::{CheckedLibrary, LibraryFinding, exit::Exit};
 
 use crate::json::objects;
-use crate::results::{CheckedLibrary, LibraryFinding, exit::Exit};
 
 /// The proof and the rows as text.
 pub(super) fn details(found: &LibraryFinding, verbose: bool) -> String {

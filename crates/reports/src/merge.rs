@@ -11,8 +11,8 @@ use serde_json::Value as Json;
 use sibcheck_base::{outside, sorting::Order};
 use sibcheck_campaign::Shard;
 use sibcheck_engine::{Account, Work};
+use sibcheck_results::{JobRecord, Merged, Report, ShardCounts, SubjectCounts, exit::Exit};
 
-use crate::results::{JobRecord, Merged, Report, ShardCounts, SubjectCounts, exit::Exit};
 use crate::{
     json, library,
     shards::{Shards, mismatch},

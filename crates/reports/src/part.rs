@@ -1,8 +1,7 @@
 //! What the JSON report on a part of a check or a replay has besides: the counts from which the rest is derived.
 
 use serde_json::{Value as Json, json};
-
-use crate::results::{Checked, Replayed, Report};
+use sibcheck_results::{Checked, Replayed, Report};
 
 /// What the report on a part of a check has besides.
 pub(super) fn of_check(report: &Report) -> Json {

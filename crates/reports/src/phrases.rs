@@ -8,8 +8,7 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::Tally;
 use sibcheck_engine::{KeptResult, KeptState};
-
-use crate::results::{
+use sibcheck_results::{
     Basis, Checked, Condition, Proof, Replayed, Report, Setting, cases::CaseFile, exit::Exit,
 };
 

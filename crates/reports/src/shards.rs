@@ -6,8 +6,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_base::outside;
 use sibcheck_engine::Mode;
-
-use crate::results::JobRecord;
+use sibcheck_results::JobRecord;
 
 /// The most missing shards that are listed.
 const MAX_LISTED: usize = 100;

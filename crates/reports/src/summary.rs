@@ -1,9 +1,5 @@
 //! The results of a command in short, for the formats that show them beside other things.
 
-use crate::results::{
-    Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
-    conform, exit::Exit,
-};
 use crate::{
     human, levels::Levels, phrases, unchecked_invariants::UncheckedInvariants, words::uncoloured,
     writer::ReportContent,
@@ -15,6 +11,10 @@ use sibcheck_base::{
     outside::{Outside, OutsideLines, path},
 };
 use sibcheck_engine::KeptState;
+use sibcheck_results::{
+    Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
+    conform, exit::Exit,
+};
 
 /// The width of proofs in columns.
 const WIDTH: usize = 100;

@@ -7,7 +7,7 @@ use sibcheck_checkers::{Situation, calls::Model};
 use sibcheck_simulator::workloads::{AnySchema, Dialect, siblings::Contexts};
 
 #[cfg(feature = "command-line")]
-use crate::results::Checked;
+use sibcheck_results::Checked;
 
 /// The invariants that a valid result says nothing about. Empty for other outcomes.
 pub(super) struct UncheckedInvariants(Vec<Invariant>);

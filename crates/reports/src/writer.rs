@@ -1,6 +1,6 @@
 //! The interface between commands and the formats of reports.
 
-use crate::results::{Replayed, Report, Verified, conform, exit::Failure};
+use sibcheck_results::{Replayed, Report, Verified, conform, exit::Failure};
 
 /// The content of a report: the result of a command.
 #[derive(Clone, Copy, Debug)]

@@ -10,7 +10,8 @@ use sibcheck_base::{
 };
 use sibcheck_driver::program_under_test::Logging;
 use sibcheck_engine::{Mode, Shard};
-use sibcheck_reports::{Report, ReportContent, page};
+use sibcheck_reports::{ReportContent, page};
+use sibcheck_results::Report;
 
 use super::{
     Exit, Failure, command_line::CommandLine, format::GivenFormat, output, selection::Subjects,

@@ -19,7 +19,8 @@ use sibcheck_importers::{
     import::{self, Remark},
     verify::{self, Error, Options},
 };
-use sibcheck_reports::{Judgement, ReportContent, Verified};
+use sibcheck_reports::ReportContent;
+use sibcheck_results::{Judgement, Verified};
 
 pub(super) use arguments::Arguments;
 use arguments::ModelChoice;

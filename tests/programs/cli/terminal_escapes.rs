@@ -21,7 +21,8 @@ use sibcheck_checkers::{
     strongest,
 };
 use sibcheck_importers::import::{Options, import};
-use sibcheck_reports::{FORMATS, Found, Judgement, Page, ReportContent, Source, Verified};
+use sibcheck_reports::{FORMATS, Page, ReportContent};
+use sibcheck_results::{Found, Judgement, Source, Verified};
 
 use crate::support::{self, empty_folder, of_each, root, search};
 

@@ -8,10 +8,6 @@ use std::{
     time::Duration,
 };
 
-use crate::results::{
-    Checked, Oddity, ProgramFigures, Proof, Report, UnknownRequest, UnsupportedKind,
-    caveats::warnings,
-};
 use crate::{
     levels::Levels,
     phrases,
@@ -25,6 +21,10 @@ use sibcheck_base::{
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::Work;
+use sibcheck_results::{
+    Checked, Oddity, ProgramFigures, Proof, Report, UnknownRequest, UnsupportedKind,
+    caveats::warnings,
+};
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Kind, Shape, Time},

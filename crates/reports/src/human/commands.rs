@@ -2,10 +2,11 @@
 
 use std::fmt::{self, Write};
 
+use sibcheck_results::{Report, exit::Exit};
+
 use super::{
     check, conform, finding, history::Others, library, replay, success, text::wrapped, verify,
 };
-use crate::results::{Report, exit::Exit};
 use crate::{
     phrases,
     writer::{Canvas, Page, ReportContent, Writer},

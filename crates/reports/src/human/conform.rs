@@ -6,10 +6,10 @@ use anstyle::{AnsiColor, Style};
 use serde_json::Value as Json;
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::Outcome;
+use sibcheck_results::conform::{CaseResult, Conformed, Ran, Report};
 use sibcheck_simulator::protocol::{Compared, Difference};
 
 use crate::phrases;
-use crate::results::conform::{CaseResult, Conformed, Ran, Report};
 
 use super::{
     history::{Others, write_violations},

@@ -2,8 +2,9 @@
 
 use std::fmt::{self, Write};
 
+use sibcheck_results::{Checked, Row, RowState, grouped};
+
 use super::text::{count, wrapped};
-use crate::results::{Checked, Row, RowState, grouped};
 
 /// Writes a labelled line, which may be wrapped.
 fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::Result {

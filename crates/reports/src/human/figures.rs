@@ -5,10 +5,10 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{Answers, Delays, Efficiency, Tally};
 use sibcheck_checkers::{Outcome, Promise};
+use sibcheck_results::Checked;
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::phrases;
-use crate::results::Checked;
 
 use super::text::{count, row, thousands, wrapped};
 

@@ -2,10 +2,10 @@
 
 use std::fmt::{self, Write};
 
-use crate::results::{Checked, Deviation, Proof, Report, caveats::RANDOM_ADDRESSES};
 use crate::{phrases, timeline, writer::Canvas};
 use sibcheck_base::{outside::Outside, traceback};
 use sibcheck_checkers::Outcome;
+use sibcheck_results::{Checked, Deviation, Proof, Report, caveats::RANDOM_ADDRESSES};
 
 use super::{
     check::{

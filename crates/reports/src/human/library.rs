@@ -4,9 +4,9 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::Outcome;
+use sibcheck_results::{CheckedLibrary, Report};
 
 use super::text::{BOLD, color, row, verdict_word, wrapped};
-use crate::results::{CheckedLibrary, Report};
 
 /// Writes the results of all libraries, and the end of the report if it has no others.
 pub(super) fn write_libraries(

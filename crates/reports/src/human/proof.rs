@@ -7,9 +7,9 @@ use sibcheck_campaign::{
     Repeats,
     annotation::{self, Kind},
 };
+use sibcheck_results::{Checked, Proof};
 use sibcheck_simulator::plans::Time;
 
-use crate::results::{Checked, Proof};
 use crate::{phrases, timeline::last_steps};
 
 use super::history::{Others, Paragraph, lead_and_others, paragraphs};

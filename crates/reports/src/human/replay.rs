@@ -4,12 +4,12 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::Outcome;
-
-use crate::results::{
+use sibcheck_results::{
     Replayed,
     cases::{CaseFile, Kind},
     exit::Exit,
 };
+
 use crate::{phrases, writer::Canvas};
 
 use super::{

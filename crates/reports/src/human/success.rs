@@ -3,6 +3,10 @@
 use std::fmt::{self, Write};
 
 use sibcheck_base::outside::Outside;
+use sibcheck_results::{
+    Checked, ProgramFigures, Report,
+    caveats::{RANDOM_ADDRESSES, weaknesses},
+};
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{
@@ -10,10 +14,6 @@ use super::{
     covers::{write_left_out, write_logs, write_rows},
     figures::{write_efficiency, write_saved_first},
     text::{count, row, thousands},
-};
-use crate::results::{
-    Checked, ProgramFigures, Report,
-    caveats::{RANDOM_ADDRESSES, weaknesses},
 };
 use crate::{levels::Levels, phrases, unchecked_invariants::UncheckedInvariants};
 

@@ -6,8 +6,8 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside;
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
+use sibcheck_results::{Found, Judgement, Verified};
 
-use crate::results::{Found, Judgement, Verified};
 use crate::writer::Canvas;
 
 use super::{

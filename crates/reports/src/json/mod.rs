@@ -12,18 +12,18 @@ use sibcheck_campaign::{
 };
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
-use sibcheck_simulator::{
-    protocol::{Compared, Difference},
-    simulation::Traffic,
-};
-
-use crate::results::{
+use sibcheck_results::{
     Basis, Checked, Found, Judgement, ProgramFigures, Proof, Replayed, Report, Verified,
     cases::{self, CaseFile},
     caveats::caveats,
     conform::{self, CaseResult, Conformed},
     exit::{Exit, Failure},
 };
+use sibcheck_simulator::{
+    protocol::{Compared, Difference},
+    simulation::Traffic,
+};
+
 use crate::{
     SCHEMA_VERSION,
     levels::Levels,
@@ -293,8 +293,8 @@ pub(super) fn store(result: &Checked, report: &Report) -> Json {
 /// What probes saw broken, with the flags that demand it.
 fn broken_promises(result: &Checked) -> Option<String> {
     let mut rows = result.omissions();
-    rows.retain(|row| row.state == crate::results::RowState::NotPromised);
-    let faults = crate::results::grouped(&rows)
+    rows.retain(|row| row.state == sibcheck_results::RowState::NotPromised);
+    let faults = sibcheck_results::grouped(&rows)
         .into_iter()
         .map(|(_, text)| text);
     let all: Vec<_> = result

@@ -8,8 +8,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 use sibcheck_engine::{KeptResult, Work};
 use sibcheck_libraries::{Event, Statistics};
-
-use crate::results::{Condition, JobRecord, Row};
+use sibcheck_results::{Condition, JobRecord, Row};
 
 /// The report of `check`, `fuzz` and `test`.
 #[derive(Serialize)]

@@ -1,6 +1,5 @@
 //! The check as a whole on the page: levels of faults, what was exercised and what was not, and what it cost.
 
-use crate::results::{Checked, Proof, caveats::caveats};
 use crate::{
     human::figures::{messages, responses, runs},
     levels::Levels,
@@ -14,6 +13,7 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
+use sibcheck_results::{Checked, Proof, caveats::caveats};
 use sibcheck_simulator::simulation::FaultName;
 
 use super::{Section, log_title, plot, proof, text, title};

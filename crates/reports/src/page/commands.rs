@@ -8,12 +8,12 @@ use sibcheck_base::{
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
 use sibcheck_importers::import::Remark;
-
-use super::{Section, check, document, library, proof, text, title};
-use crate::results::{
+use sibcheck_results::{
     CheckedLibrary, Found, Report, Verified,
     conform::{self, CaseResult},
 };
+
+use super::{Section, check, document, library, proof, text, title};
 use crate::{
     summary,
     writer::{ReportContent, Writer},

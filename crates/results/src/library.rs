@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use sibcheck_checkers::Outcome;
 use sibcheck_libraries::{Contract, Finding, Statistics, target::Verdict};
 
-use super::{Report, exit::Exit};
+use crate::{Report, exit::Exit};
 
 /// The results for one library.
 #[derive(Debug)]

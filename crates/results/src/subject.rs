@@ -14,7 +14,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use super::{Aspect, Basis, ProgramFigures, Proof, Report, RowState, exit::Exit};
+use crate::{Aspect, Basis, ProgramFigures, Proof, Report, RowState, exit::Exit};
 
 /// The results for one store or program.
 #[derive(Debug)]

@@ -9,7 +9,7 @@ use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
 use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
-use super::{Checked, Proof};
+use crate::{Checked, Proof};
 
 /// Something that every store goes through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,9 +5,9 @@ use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::{KeptResult, Work};
 
-use super::{Checked, exit::Exit};
+use crate::{Checked, exit::Exit};
 #[cfg(feature = "command-line")]
-use super::{CheckedLibrary, JobRecord};
+use crate::{CheckedLibrary, JobRecord};
 
 /// The results of `sibcheck check`.
 #[derive(Debug, Default)]

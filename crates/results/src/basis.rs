@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_campaign::{FaultLevel, logs::PatternCount};
 use sibcheck_simulator::simulation::FaultName;
 
-use super::Row;
+use crate::Row;
 
 /// The caveat for plans and profiles that asked for virtual time on a machine without it.
 pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so runs do not repeat exactly, and a bug that depends on timing may pass";
@@ -127,7 +127,7 @@ mod tests {
         let leaving_out = |names: &[&str]| Basis {
             other_dialects: names
                 .iter()
-                .map(|name| super::super::RowState::NotTested.row(*name, ""))
+                .map(|name| crate::RowState::NotTested.row(*name, ""))
                 .collect(),
             ..Basis::default()
         };

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{Checked, ProgramFigures, RowState, covers::grouped};
+use crate::{Checked, ProgramFigures, RowState, covers::grouped};
 
 /// The caveat for programs in virtual time whose memory addresses could not be fixed.
 pub const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \

@@ -8,7 +8,7 @@ use sibcheck_campaign::{Limits, Shard, Tally};
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 use sibcheck_stores::Store;
 
-use super::{Basis, Checked, ProgramFigures, exit::Exit};
+use crate::{Basis, Checked, ProgramFigures, exit::Exit};
 
 /// The report on a whole.
 #[derive(Debug)]

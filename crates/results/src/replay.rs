@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 use sibcheck_campaign::Shard;
 use sibcheck_libraries::Finding;
 
-use super::{
+use crate::{
     NO_VIRTUAL_TIME,
     cases::{CaseFile, Judged},
     caveats::RANDOM_ADDRESSES,

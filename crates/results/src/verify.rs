@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 pub use sibcheck_importers::verify::{Found, Judgement, Source};
 
-use super::exit::Failure;
+use crate::exit::Failure;
 
 /// The result of `sibcheck verify` for one file.
 #[derive(Debug)]

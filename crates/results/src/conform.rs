@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     protocol::{Compared, Difference},
 };
 
-use super::exit::Exit;
+use crate::exit::Exit;
 
 /// The results of `sibcheck conform`.
 #[derive(Debug, Default)]

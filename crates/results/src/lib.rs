@@ -3,6 +3,13 @@
 //! A search returns a [`Report`], which has a [`Checked`] for each store or program. That result has the verdict, and a
 //! [`Row`] for all that the verdict covers or leaves out. The other commands have a module each. The formats in
 //! `sibcheck-reports` render these values.
+//!
+//! This crate is internal: users depend on `sibcheck`.
+
+#![cfg_attr(
+    not(feature = "command-line"),
+    allow(dead_code, reason = "the command line uses the rest")
+)]
 
 mod basis;
 #[cfg(feature = "command-line")]
