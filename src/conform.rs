@@ -10,7 +10,7 @@ use sibcheck_driver::{
 };
 use sibcheck_engine::Policy;
 use sibcheck_results::{
-    conform::{CaseResult, Conformed, Ran, Report},
+    conform::{CaseResult, ConformCase, DemandRun, Report},
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
@@ -51,7 +51,7 @@ pub(crate) fn run(
         }
         for (number, (name, case)) in cases.iter().enumerate() {
             let result = run_case(probes.program(), case, number, &mut report)?;
-            report.cases.push(Conformed {
+            report.cases.push(ConformCase {
                 name: name.clone(),
                 result,
             });
@@ -68,7 +68,7 @@ pub(crate) fn run(
 }
 
 /// Puts the name of a program or dialect before those of its cases.
-fn prefix(cases: &mut [Conformed], name: Option<&str>) {
+fn prefix(cases: &mut [ConformCase], name: Option<&str>) {
     for (case, name) in cases.iter_mut().zip(name.iter().cycle()) {
         case.name = format!("{name}: {}", case.name);
     }
@@ -133,20 +133,20 @@ fn check_demands(
                 .first()
                 .map(|unknown| checked.why(unknown));
             let result = CaseResult::Failed(why.unwrap_or_default());
-            report.cases.push(Conformed { name, result });
+            report.cases.push(ConformCase { name, result });
             break;
         }
         report.service_missing |= observed
             .node_failure()
             .is_some_and(|failure| failure.kind() == FailureKind::Service);
         let Some(breach) = observed.breach else {
-            let ran = Ran::new(&demand, observed.judged, &observed.trace);
-            let result = CaseResult::Run(Box::new(ran));
-            report.cases.push(Conformed { name, result });
+            let run = DemandRun::new(&demand, observed.judged, &observed.trace);
+            let result = CaseResult::Run(Box::new(run));
+            report.cases.push(ConformCase { name, result });
             continue;
         };
         let result = CaseResult::Failed(breach.without_place().to_string());
-        report.cases.push(Conformed { name, result });
+        report.cases.push(ConformCase { name, result });
         if always_fails {
             break;
         }
@@ -167,7 +167,7 @@ fn compare_samples(program: &Program, report: &mut Report) -> Result<(), Failure
         let (name, script) = parse(sample.name, sample.text)?;
         let result = run_case(program, &script, number, report)?;
         if program.strict {
-            report.cases.push(Conformed { name, result });
+            report.cases.push(ConformCase { name, result });
         } else {
             report.note(&name, &result);
         }

@@ -30,7 +30,7 @@ use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
 use sibcheck_node::{Server, serve};
-use sibcheck_results::cases::{CaseFile, Judged, Kind};
+use sibcheck_results::cases::{CaseFile, CaseVerdict, Kind};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{InvariantName, Plan, PlanError},
@@ -229,7 +229,7 @@ impl SavedCase {
     ///
     /// When the file cannot be read or does not match its kind, or when a program is needed and is missing or
     /// fails.
-    pub fn judge(&self, program: Option<&Program>) -> Result<Judged, CorpusError> {
+    pub fn judge(&self, program: Option<&Program>) -> Result<CaseVerdict, CorpusError> {
         let program = &|_: &mut _| program.cloned();
         let result = self.check_with(&mut PlanRunner {
             program,
@@ -237,14 +237,17 @@ impl SavedCase {
             run: None,
             log_counts: Vec::new(),
         })?;
-        Ok(Judged {
+        Ok(CaseVerdict {
             trace: annotation::events(&result.trace).collect(),
             ..result
         })
     }
 
     /// Like [`SavedCase::judge`], with a program that depends on the plan.
-    pub(crate) fn check_with(&self, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
+    pub(crate) fn check_with(
+        &self,
+        runner: &mut PlanRunner<'_>,
+    ) -> Result<CaseVerdict, CorpusError> {
         match self.kind {
             Kind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
@@ -290,7 +293,11 @@ impl SavedCase {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
-    fn check_plan(&self, text: &str, runner: &mut PlanRunner<'_>) -> Result<Judged, CorpusError> {
+    fn check_plan(
+        &self,
+        text: &str,
+        runner: &mut PlanRunner<'_>,
+    ) -> Result<CaseVerdict, CorpusError> {
         let mut plan = Plan::read(text).map_err(|error| self.malformed(&error))?;
         let observed = self.run(&mut plan, runner)?;
         runner.run = Some((plan.clone(), observed.clone()));
@@ -301,7 +308,7 @@ impl SavedCase {
             && plan.expect.is_none()
             && let Some(guarantee) = plan.setup.assumes.first()
         {
-            return Ok(Judged {
+            return Ok(CaseVerdict {
                 found: format!("fails only under {guarantee}, which no profile declares"),
                 outcome: Outcome::Unknown,
                 as_expected: false,
@@ -326,7 +333,7 @@ impl SavedCase {
             }
             _ => result_of_run(&observed),
         };
-        let result = Judged { trace, ..result };
+        let result = CaseVerdict { trace, ..result };
         let expects_valid = plan
             .expect
             .as_ref()
@@ -345,7 +352,7 @@ impl SavedCase {
             Some(InvariantName(violated))
                 if expects_valid && observed.judged.has_tested(violated) =>
             {
-                Judged {
+                CaseVerdict {
                     found: format!("no violation; {violated} was tested"),
                     outcome: Outcome::Valid,
                     as_expected: true,
@@ -355,7 +362,7 @@ impl SavedCase {
             Some(InvariantName(violated))
                 if result.outcome == Outcome::Valid && !observed.judged.has_exercised(violated) =>
             {
-                Judged {
+                CaseVerdict {
                     found: format!("{}, but this run could not check {violated}", result.found),
                     ..result
                 }
@@ -396,7 +403,7 @@ impl SavedCase {
         })
     }
 
-    fn check_history(&self) -> Result<Judged, CorpusError> {
+    fn check_history(&self) -> Result<CaseVerdict, CorpusError> {
         let file = HistoryFile::new(&self.path).map_err(|error| self.unreadable(error))?;
         let options = verify::Options {
             allows_any_claim: true,
@@ -419,10 +426,10 @@ impl SavedCase {
     }
 
     /// Runs a conformance case against the store that it names, through the text protocol of a served node.
-    fn check_conformance_case(&self, text: &str) -> Result<Judged, CorpusError> {
+    fn check_conformance_case(&self, text: &str) -> Result<CaseVerdict, CorpusError> {
         let case = Case::parse(text).map_err(|error| self.malformed(&error))?;
         let Some(store) = case.store else {
-            return Ok(Judged {
+            return Ok(CaseVerdict {
                 expected: Some("is a case".to_owned()),
                 found: "is a case; for a program: sibcheck conform --bin COMMAND FILE".to_owned(),
                 outcome: Outcome::Unknown,
@@ -448,7 +455,7 @@ impl SavedCase {
         } else {
             (difference.to_string(), Outcome::Violated)
         };
-        Ok(Judged {
+        Ok(CaseVerdict {
             expected: Some("conforms".to_owned()),
             found,
             outcome,
@@ -460,8 +467,8 @@ impl SavedCase {
 }
 
 /// The result of a case that has to be valid, without evidence.
-pub(crate) fn plain_result(outcome: Outcome, found: String) -> Judged {
-    Judged {
+pub(crate) fn plain_result(outcome: Outcome, found: String) -> CaseVerdict {
+    CaseVerdict {
         expected: None,
         found,
         outcome,
@@ -472,7 +479,7 @@ pub(crate) fn plain_result(outcome: Outcome, found: String) -> Judged {
 }
 
 /// The result of a run that has to be valid.
-pub(crate) fn result_of_run(observed: &Observed) -> Judged {
+pub(crate) fn result_of_run(observed: &Observed) -> CaseVerdict {
     match observed.log_violation() {
         Some(violation) if !observed.judged.violates(None) => plain_result(
             Outcome::Violated,
@@ -486,7 +493,7 @@ pub(crate) fn result_of_run(observed: &Observed) -> Judged {
 pub(crate) fn compare(
     expected: Option<(Outcome, &[Invariant])>,
     checked: &Arc<dyn AnyJudged>,
-) -> Judged {
+) -> CaseVerdict {
     let violations = checked.violations();
     let violated: Vec<_> = violations
         .iter()
@@ -494,7 +501,7 @@ pub(crate) fn compare(
         .collect();
     let (outcome, invariants) = expected.unwrap_or((Outcome::Valid, &[]));
     let anomalies = violations.iter().map(|violation| violation.anomaly);
-    Judged {
+    CaseVerdict {
         expected: expected.map(|_| describe(outcome, invariants.iter().map(|each| (*each).into()))),
         found: describe(checked.outcome(), anomalies),
         outcome: checked.outcome(),
@@ -517,11 +524,11 @@ fn describe(outcome: Outcome, anomalies: impl Iterator<Item = Anomaly>) -> Strin
 }
 
 /// Runs a fuzz target, which panics if a law is broken.
-fn check_fuzz_input(target: &str, bytes: &[u8]) -> Judged {
+fn check_fuzz_input(target: &str, bytes: &[u8]) -> CaseVerdict {
     let run = TARGETS.iter().find(|(name, _)| *name == target);
     let held =
         run.is_some_and(|(_, run)| panic::catch_unwind(AssertUnwindSafe(|| run(bytes))).is_ok());
-    Judged {
+    CaseVerdict {
         expected: Some("passes".to_owned()),
         found: if held { "passes" } else { "panics" }.to_owned(),
         outcome: if held {

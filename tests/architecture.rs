@@ -116,7 +116,7 @@ fn what_must_not_be_there_is_not_there() {
                 "Purpose::Search",
                 "Search::new",
                 "Engine",
-                "Checked",
+                "SubjectResult",
                 "ProgramUnderTest",
                 "Probes::new",
                 "driver::converse",

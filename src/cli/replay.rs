@@ -13,7 +13,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::{KeptCase, pool};
 use sibcheck_reports::ReportContent;
-use sibcheck_results::Replayed;
+use sibcheck_results::ReplayResult;
 
 use super::{
     Exit, Failure,
@@ -261,7 +261,7 @@ impl Arguments {
 fn find_cases<'s>(
     arguments: &Arguments,
     sources: &'s [CaseSource],
-    replayed: &mut Replayed,
+    replayed: &mut ReplayResult,
 ) -> Result<Vec<ReplayCase<'s>>, Failure> {
     let mut cases = Vec::new();
     for source in sources {
@@ -316,9 +316,9 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
             .map(|library| workers[0].runner(library))
             .transpose()?;
     }
-    let mut replayed = Replayed {
+    let mut replayed = ReplayResult {
         shard: arguments.shard,
-        ..Replayed::default()
+        ..ReplayResult::default()
     };
     let cases = find_cases(arguments, &sources, &mut replayed)?;
     if arguments.list {
@@ -404,7 +404,7 @@ fn check_all(
     cases: Vec<ReplayCase<'_>>,
     workers: &mut [Worker<'_>],
     terminal: &Terminal,
-    replayed: &mut Replayed,
+    replayed: &mut ReplayResult,
 ) -> Vec<PathBuf> {
     let check = |worker: &mut Worker<'_>, case: &ReplayCase<'_>| {
         let interrupt = worker.observer.interrupt();
@@ -440,7 +440,7 @@ fn check_all(
 }
 
 /// Says on stderr where the runs were saved. That differs from one replay to the next, which the report should not.
-fn note_folders(replayed: &Replayed) {
+fn note_folders(replayed: &ReplayResult) {
     for (plan, run) in &replayed.runs {
         if let Some(folder) = &run.saved {
             let plan = outside::path(plan);

@@ -16,7 +16,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Page, ReportContent, json as json_report};
-use sibcheck_results::{Found, Judgement, Source, Verified};
+use sibcheck_results::{Found, Judgement, Source, VerifyResult};
 use sibcheck_simulator::{
     plans::Plan,
     protocol::{Case, parse_line},
@@ -186,7 +186,7 @@ fn check_reports(verification: Judgement) {
     let text = json_report::line(&report);
     let again = serde_json::from_str::<Json>(&text).ok();
     assert!(again.as_ref() == Some(&report), "{text} is not {report}");
-    let verified = Verified {
+    let verified = VerifyResult {
         file: "bytes of a fuzzer".into(),
         alone: true,
         judgement: Ok(verification),

@@ -23,7 +23,7 @@ use sibcheck_engine::{KeptCase, KeptState, Replay};
 use sibcheck_libraries::Finding;
 use sibcheck_results::{
     ReplayedRun,
-    cases::{Judged, Kind},
+    cases::{CaseVerdict, Kind},
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
@@ -76,7 +76,7 @@ impl<'a> ReplayCase<'a> {
 }
 
 /// The verdict on a case, and the finding of a script that has failed.
-type ReplayResult = (Result<Judged, Failure>, Option<Finding>);
+type VerdictAndFinding = (Result<CaseVerdict, Failure>, Option<Finding>);
 
 /// What one thread needs to check cases.
 pub(crate) struct Worker<'a> {
@@ -161,7 +161,7 @@ impl<'a> Worker<'a> {
     }
 
     /// Checks a case. A known bug is expected to fail, unless its file was named.
-    pub(crate) fn check(&mut self, case: &ReplayCase<'_>) -> ReplayResult {
+    pub(crate) fn check(&mut self, case: &ReplayCase<'_>) -> VerdictAndFinding {
         let _task = self
             .observer
             .begin_task(&format!("replaying {}", outside::path(&case.saved.path)));
@@ -225,7 +225,7 @@ impl<'a> Worker<'a> {
         &mut self,
         case: &KeptCase,
         programs: &Programs,
-    ) -> Result<Option<Judged>, Failure> {
+    ) -> Result<Option<CaseVerdict>, Failure> {
         let is_plain =
             |kept: &KeptPlan| kept.plan.expect.is_some() || kept.plan.setup.test.is_some();
         let Some(mut kept) = read_kept(case)?.filter(|kept| !is_plain(kept)) else {
@@ -253,7 +253,7 @@ impl<'a> Worker<'a> {
         case: &KeptCase,
         kept: &KeptPlan,
         subject: &impl Subject,
-    ) -> Result<Judged, Failure> {
+    ) -> Result<CaseVerdict, Failure> {
         let path = outside::path(&case.path);
         let replay = kept
             .replay(subject, self.threads)
@@ -296,7 +296,7 @@ impl<'a> Worker<'a> {
                 message: format!("{path}{which}: {}", breach.clone().without_place()),
             });
         }
-        Ok(Judged {
+        Ok(CaseVerdict {
             found: result.found + &which,
             trace: observed.trace,
             ..result
@@ -305,7 +305,7 @@ impl<'a> Worker<'a> {
 
     /// Checks a file. A plan that passes is also run as a kept case is, if it is that of a race, since any edit may move the
     /// preemption, or if it was saved under other rules.
-    fn check_with_variations(&mut self, case: &ReplayCase<'_>) -> Result<Judged, Failure> {
+    fn check_with_variations(&mut self, case: &ReplayCase<'_>) -> Result<CaseVerdict, Failure> {
         let result = self.check_file(case)?;
         let is_fragile = |(plan, _): &mut (Plan, Observed)| {
             plan.setup.had_other_rules || plan.setup.preempts_threads && plan.violated.is_some()
@@ -324,7 +324,7 @@ impl<'a> Worker<'a> {
         Ok(failed.unwrap_or(result))
     }
 
-    fn check_file(&mut self, case: &ReplayCase<'_>) -> Result<Judged, Failure> {
+    fn check_file(&mut self, case: &ReplayCase<'_>) -> Result<CaseVerdict, Failure> {
         // A plan of a folder with its own program may have been replaced by one in the results.
         let programs = &case.source.programs;
         let replayer = programs
@@ -357,7 +357,7 @@ impl<'a> Worker<'a> {
             (Some((_, observed)), _) => kept::identity(observed).labels,
             (
                 None,
-                Ok(Judged {
+                Ok(CaseVerdict {
                     evidence: Some(evidence),
                     ..
                 }),
@@ -383,7 +383,11 @@ impl<'a> Worker<'a> {
 }
 
 /// Compares the verdict on a known bug with its mark.
-fn expect_failure(case: &KeptCase, verdict: ReplayResult, labels: &[String]) -> ReplayResult {
+fn expect_failure(
+    case: &KeptCase,
+    verdict: VerdictAndFinding,
+    labels: &[String],
+) -> VerdictAndFinding {
     let kept = match &verdict {
         (_, Some(finding)) => case.failed(&[finding.label()], finding.is_violation()),
         (Err(failure), _) if failure.exit == Exit::Node => {
@@ -398,7 +402,7 @@ fn expect_failure(case: &KeptCase, verdict: ReplayResult, labels: &[String]) -> 
     if !matches!(kept.state, KeptState::Known | KeptState::Fixed) {
         return verdict;
     }
-    let result = Judged {
+    let result = CaseVerdict {
         expected: Some("a failure".to_owned()),
         found: kept.detail,
         outcome: verdict.0.map_or(Outcome::Violated, |result| result.outcome),

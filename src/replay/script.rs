@@ -6,7 +6,7 @@ use sibcheck_base::{outside, stopwatch::Stopwatch};
 use sibcheck_checkers::Outcome;
 use sibcheck_libraries::{Finding, Host, Machine, Replay, Script, replay};
 use sibcheck_results::{
-    cases::Judged,
+    cases::CaseVerdict,
     exit::{Exit, Failure},
 };
 
@@ -59,7 +59,7 @@ impl ScriptRunner {
     }
 
     /// The verdict on a saved script, and its finding if it has failed.
-    pub(crate) fn check(&mut self, path: &Path) -> (Result<Judged, Failure>, Option<Finding>) {
+    pub(crate) fn check(&mut self, path: &Path) -> (Result<CaseVerdict, Failure>, Option<Finding>) {
         let (outcome, found, finding) = match read_script(path)
             .and_then(|script| self.replay(&script))
         {

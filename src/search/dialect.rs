@@ -7,7 +7,7 @@ use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
-use sibcheck_results::{Checked, Condition, Setting, exit::Failure};
+use sibcheck_results::{Condition, Setting, SubjectResult, exit::Failure};
 use sibcheck_simulator::{plans::Guarantee, workloads::Dialect};
 
 use super::{
@@ -35,7 +35,7 @@ pub(super) struct DialectSearch<'a> {
     /// The guesses that it no longer tries.
     withdrawn: Vec<Guarantee>,
     /// The results so far, and the job that repeats them.
-    results: Vec<Checked>,
+    results: Vec<SubjectResult>,
     repeat: Option<Job>,
 }
 
@@ -211,7 +211,7 @@ fn is_same_dialect(one: &Dialect, other: &Dialect) -> bool {
 
 /// Adds the inferences that a finding rests on to it, and to its result.
 fn add_inferences(
-    checked: &mut Checked,
+    checked: &mut SubjectResult,
     PlanFinding { proof, needs, .. }: &mut PlanFinding,
     settings: &Settings,
 ) {

@@ -4,7 +4,9 @@ use sibcheck_base::numbers::count;
 use sibcheck_campaign::{CampaignState, Search};
 use sibcheck_checkers::Claim;
 use sibcheck_driver::program_under_test::Experiment;
-use sibcheck_results::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, RowState};
+use sibcheck_results::{
+    NO_VIRTUAL_TIME, ProgramFigures, RowState, SubjectResult, ToleratedDeviation,
+};
 use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
 
 use crate::{
@@ -14,7 +16,7 @@ use crate::{
 
 /// Adds the dialects of a program that have no result to its last one. `begun` names those that have had runs.
 pub(super) fn list_other_dialects(
-    results: &mut [Checked],
+    results: &mut [SubjectResult],
     probes: &Probes,
     begun: &[String],
     were_selected: impl Fn(&NamedDialect) -> bool,
@@ -24,7 +26,7 @@ pub(super) fn list_other_dialects(
         // The dialect of a result also has options, such as its isolation level.
         dialects.retain(|named| named.dialect.name() != figures.dialect.name());
     }
-    let Some(Checked {
+    let Some(SubjectResult {
         program: Some(figures),
         basis,
         ..
@@ -93,7 +95,7 @@ fn broken_claim(
 
 /// Adds what the faults have done to a program's files, and what its actions have done.
 fn add_effects_of_faults(
-    checked: &mut Checked,
+    checked: &mut SubjectResult,
     PreparedProgram {
         subject,
         settings,
@@ -129,7 +131,7 @@ fn add_effects_of_faults(
 
 /// Adds what the probes and the runs have shown of a program to a result.
 pub(super) fn add_figures(
-    checked: &mut Checked,
+    checked: &mut SubjectResult,
     program: &SelectedProgram,
     prepared: &PreparedProgram,
     search: &Search,
@@ -225,7 +227,7 @@ pub(super) fn add_figures(
         replicates: false,
         not_exercised: subject.not_exercised(nodes),
         tolerated: tolerated
-            .map(|(deviation, count, first)| Oddity {
+            .map(|(deviation, count, first)| ToleratedDeviation {
                 deviation,
                 count,
                 first,

@@ -12,7 +12,7 @@ use sibcheck_libraries::{
     Finding, Host, LibraryError, Machine, Script, Search,
     target::{Frontend, Scripts},
 };
-use sibcheck_results::{CheckedLibrary, exit::Failure};
+use sibcheck_results::{LibraryResult, exit::Failure};
 
 use super::{Results, SearchContext, SubjectSearch, kept::cases_in};
 use crate::{
@@ -123,7 +123,7 @@ impl SubjectSearch for LibrarySearch<'_> {
         let search = &engine.target.search;
         let progress = search.progress();
         report.kept.append(&mut engine.kept);
-        report.libraries.push(CheckedLibrary {
+        report.libraries.push(LibraryResult {
             adapter: self.library.adapter.path.to_string_lossy().into_owned(),
             contract: engine.target.machines[0].contract().clone(),
             seed: job.first_seed(0),

@@ -14,7 +14,7 @@ use sibcheck_engine::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
-use sibcheck_results::{Basis, Checked, exit::Failure};
+use sibcheck_results::{Basis, SubjectResult, exit::Failure};
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{SearchContext, kept::KeptPlans, pool_folder::PoolFolder};
@@ -166,9 +166,9 @@ impl<'a, S: Subject> Plans<'a, S> {
     }
 
     /// The result of the runs so far, without a finding.
-    fn summary(&self, elapsed: Duration) -> Checked {
+    fn summary(&self, elapsed: Duration) -> SubjectResult {
         let CampaignState { shape, tally, .. } = self.search.campaign();
-        Checked {
+        SubjectResult {
             store: self.under_test.subject.built_in(),
             shape: shape.clone(),
             runs: self.search.planned_runs(),
@@ -193,7 +193,7 @@ impl<'a, S: Subject> Plans<'a, S> {
     }
 
     /// Completes a result if its runs have passed: with what the time has left out, and with the first run if that is wanted.
-    pub(super) fn complete_passed(&self, checked: &mut Checked) {
+    pub(super) fn complete_passed(&self, checked: &mut SubjectResult) {
         let search = &self.search;
         if checked.proof.is_some() || search.error.is_some() || search.request().policy.is_small {
             return;
@@ -236,8 +236,8 @@ pub(super) fn has_result<S: Subject>(engine: &Engine<Plans<'_, S>>) -> bool {
 /// Takes the results of an engine: one for each finding, or one if there is none. `explain` adds what a finding rests on.
 pub(super) fn take_results<S: Subject>(
     engine: &mut Engine<Plans<'_, S>>,
-    explain: impl Fn(&mut Checked, &mut PlanFinding),
-) -> Vec<Checked> {
+    explain: impl Fn(&mut SubjectResult, &mut PlanFinding),
+) -> Vec<SubjectResult> {
     let elapsed = engine.progress().elapsed;
     let plans = &engine.target;
     if engine.groups.is_empty() {

@@ -4,7 +4,7 @@ use sibcheck_base::{outside::Outside, sorting::Order, stopwatch::Stopwatch, temp
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::driver::ClusterStatus;
 use sibcheck_engine::{KeptCase, Progress, Shard, StopRule, is_required};
-use sibcheck_results::{Checked, exit::Failure};
+use sibcheck_results::{SubjectResult, exit::Failure};
 use sibcheck_simulator::plans::Guarantee;
 
 use super::{
@@ -350,7 +350,7 @@ fn report_those_with_time(targets: Vec<DialectSearch<'_>>, results: &mut Results
         let is_covered = target.progress().is_covered;
         target.report(results);
         if !is_covered {
-            let is_open = |checked: &mut Checked| {
+            let is_open = |checked: &mut SubjectResult| {
                 checked.proof.is_none()
                     && checked.outcome() == Outcome::Unknown
                     && checked.tally.shortfalls.is_empty()

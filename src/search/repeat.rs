@@ -4,7 +4,7 @@ use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Search, Subject as _, WantedFaults, schedule::Sizes};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::Shard;
-use sibcheck_results::{Checked, Report};
+use sibcheck_results::{Report, SubjectResult};
 use sibcheck_simulator::{
     plans::{Date, Guarantee, Shape, Time},
     workloads::WorkloadName,
@@ -99,7 +99,7 @@ pub(super) fn of_dialect(
     dialect: &NamedDialect,
     prepared: &PreparedProgram,
     search: &Search,
-    checked: &mut Checked,
+    checked: &mut SubjectResult,
 ) -> Job {
     let policy = prepared.request.policy;
     // Small runs alone would be a much weaker check.

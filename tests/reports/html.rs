@@ -17,7 +17,7 @@ use sibcheck_checkers::{
     registers::{self, Budget},
 };
 use sibcheck_reports::picture::{
-    Fate, Picture, Reason, Replaced, Scope, SpanKind, States, Trace, Versions, Way,
+    Fate, Picture, Reason, Replacement, Scope, SpanKind, States, Trace, Versions, Way,
 };
 use sibcheck_simulator::{nodes::StoreUnderTest, plans::Plan};
 use sibcheck_stores::Store;
@@ -407,8 +407,9 @@ fn versions_show_where_clocks_and_contexts_disagree() {
     let versions = Versions::of(&*run.told, 0).unwrap();
     let found = versions.disagreement.unwrap();
     assert_eq!(found.versions.len(), 2, "{}", found.told);
-    let between =
-        |pair: &&Replaced| found.versions.contains(&pair.old) && found.versions.contains(&pair.by);
+    let between = |pair: &&Replacement| {
+        found.versions.contains(&pair.old) && found.versions.contains(&pair.by)
+    };
     let pair = versions.replaced.iter().find(between).unwrap();
     assert!(pair.by_clock && !pair.by_context);
     assert!(versions.stored.iter().any(|stored| stored.is_lost));

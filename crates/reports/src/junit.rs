@@ -25,7 +25,7 @@ use sibcheck_base::{
     outside::{Outside, OutsideLines, path},
 };
 use sibcheck_results::{
-    Checked, CheckedLibrary, Found, Judgement, Proof, Replayed, Report, Verified,
+    Found, Judgement, LibraryResult, Proof, ReplayResult, Report, SubjectResult, VerifyResult,
     caveats::caveats,
     conform::{self, CaseResult},
     exit::Failure,
@@ -213,7 +213,7 @@ fn invariants(
     promised.into_iter().map(of).collect()
 }
 
-fn check(result: &Checked, report: &Report) -> TestSuite {
+fn check(result: &SubjectResult, report: &Report) -> TestSuite {
     let shape = &result.shape;
     let tally = &result.tally;
     let mut suite = TestSuite::new(phrases::name_of(report, result));
@@ -267,7 +267,7 @@ fn check(result: &Checked, report: &Report) -> TestSuite {
 }
 
 /// Test cases for everything other than violations that keeps a check from being valid.
-fn shortcomings(result: &Checked) -> Vec<TestCase> {
+fn shortcomings(result: &SubjectResult) -> Vec<TestCase> {
     let mut cases = Vec::new();
     if let Some(breach) = result
         .proof
@@ -311,7 +311,7 @@ fn shortcomings(result: &Checked) -> Vec<TestCase> {
     cases
 }
 
-fn verify(verified: &Verified) -> TestSuite {
+fn verify(verified: &VerifyResult) -> TestSuite {
     let mut suite = TestSuite::new(path(&verified.file).to_string());
     match &verified.judgement {
         Ok(verification) => add_verification(&mut suite, verification),
@@ -410,7 +410,7 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
     verdicts.verdicts().iter().map(case).collect()
 }
 
-fn library(result: &CheckedLibrary, report: &Report) -> TestSuite {
+fn library(result: &LibraryResult, report: &Report) -> TestSuite {
     let mut suite = of_items(&result.adapter, summary::library(result, report));
     suite.add_property(property("model", &result.contract.model));
     suite.add_properties(
@@ -444,7 +444,7 @@ fn of_items(name: &str, items: Vec<Item>) -> TestSuite {
     suite
 }
 
-fn replay(replayed: &Replayed) -> TestSuite {
+fn replay(replayed: &ReplayResult) -> TestSuite {
     let mut suite = TestSuite::new("replay");
     suite.add_properties(
         replayed
@@ -486,9 +486,9 @@ fn conform(report: &conform::Report) -> TestSuite {
         let name = &case.name;
         suite.add_test_case(match &case.result {
             result if result.is_met() => passed(name),
-            CaseResult::Run(ran) => {
-                let all: Vec<String> = ran.run.told.violations().iter().map(describe).collect();
-                let all = [vec![ran.why_unmet()], all].concat().join("\n\n");
+            CaseResult::Run(demand) => {
+                let all: Vec<String> = demand.run.told.violations().iter().map(describe).collect();
+                let all = [vec![demand.why_unmet()], all].concat().join("\n\n");
                 unsuccessful(name, NonSuccessKind::Failure, "demand", &all)
             }
             CaseResult::Lines(difference) => {

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_libraries::{Model, Statistics, target::Verdict};
-use sibcheck_results::{CheckedLibrary, LibraryFinding, exit::Exit};
+use sibcheck_results::{LibraryFinding, LibraryResult, exit::Exit};
 
 use crate::json::objects;
 
@@ -47,7 +47,7 @@ fn to_object(found: &LibraryFinding) -> objects::LibraryFinding {
 }
 
 /// What was and was not checked, as labelled rows.
-pub(super) fn rows(result: &CheckedLibrary) -> Vec<(&'static str, String)> {
+pub(super) fn rows(result: &LibraryResult) -> Vec<(&'static str, String)> {
     let Statistics {
         scripts,
         calls,
@@ -111,7 +111,7 @@ pub(super) fn rows(result: &CheckedLibrary) -> Vec<(&'static str, String)> {
     rows
 }
 
-pub(super) fn to_json(result: &CheckedLibrary) -> Json {
+pub(super) fn to_json(result: &LibraryResult) -> Json {
     json!(objects::Library {
         library: result.adapter.clone(),
         model: result.contract.model.to_string(),

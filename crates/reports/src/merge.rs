@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use sibcheck_base::{outside, sorting::Order};
 use sibcheck_campaign::Shard;
 use sibcheck_engine::{Account, Work};
-use sibcheck_results::{JobRecord, Merged, Report, ShardCounts, SubjectCounts, exit::Exit};
+use sibcheck_results::{JobRecord, MergeResult, Report, ShardCounts, SubjectCounts, exit::Exit};
 
 use crate::{
     json, library,
@@ -30,7 +30,7 @@ struct ShardReport {
 /// # Errors
 ///
 /// When a report is not one on a part, or they do not make up one whole.
-pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
+pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<MergeResult, String> {
     let shards = Shards::of(&reports);
     let parsed = reports.into_iter().map(|(path, mut report)| {
         let part = report.get_mut("part").map(Json::take);
@@ -64,7 +64,7 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
         Some(command) => check(&parts, command),
         None => replay(&parts),
     };
-    Ok(Merged {
+    Ok(MergeResult {
         report: json::line(&report),
         exit,
     })

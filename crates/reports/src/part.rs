@@ -1,11 +1,11 @@
 //! What the JSON report on a part of a check or a replay has besides: the counts from which the rest is derived.
 
 use serde_json::{Value as Json, json};
-use sibcheck_results::{Checked, Replayed, Report};
+use sibcheck_results::{ReplayResult, Report, SubjectResult};
 
 /// What the report on a part of a check has besides.
 pub(super) fn of_check(report: &Report) -> Json {
-    let counted = |result: &Checked| {
+    let counted = |result: &SubjectResult| {
         json!({
             "shape": result.shape,
             "runs": result.runs,
@@ -28,6 +28,6 @@ pub(super) fn of_check(report: &Report) -> Json {
 }
 
 /// What the report on a part of a replay has besides.
-pub(super) fn of_replay(replayed: &Replayed) -> Json {
+pub(super) fn of_replay(replayed: &ReplayResult) -> Json {
     json!({"shard": replayed.shard.to_string(), "exit": replayed.exit().code()})
 }

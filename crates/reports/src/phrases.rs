@@ -9,7 +9,8 @@ use sibcheck_base::{
 use sibcheck_campaign::Tally;
 use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_results::{
-    Basis, Checked, Condition, Proof, Replayed, Report, Setting, cases::CaseFile, exit::Exit,
+    Basis, Condition, Proof, ReplayResult, Report, Setting, SubjectResult, cases::CaseFile,
+    exit::Exit,
 };
 
 /// The state, the name and the result of all kept cases that passed together, and of each other one.
@@ -51,7 +52,7 @@ pub(super) fn longer_search(report: &Report) -> Option<&'static str> {
 }
 
 /// The name of one result: the store, or the program's command line, with the dialect if several were checked.
-pub(super) fn name_of(report: &Report, result: &Checked) -> String {
+pub(super) fn name_of(report: &Report, result: &SubjectResult) -> String {
     let Some(program) = &result.program else {
         return result.subject();
     };
@@ -63,7 +64,7 @@ pub(super) fn name_of(report: &Report, result: &Checked) -> String {
 }
 
 /// Advice for a violation of nodes that share state, but have not talked to each other.
-pub(super) fn lacks_peer_traffic(result: &Checked) -> Option<&'static str> {
+pub(super) fn lacks_peer_traffic(result: &SubjectResult) -> Option<&'static str> {
     let coverage = result.coverage();
     let applies = result.proof.is_some()
         && !result.failed()
@@ -97,7 +98,7 @@ pub(super) fn slow_links(proof: &Proof) -> Option<String> {
 }
 
 /// The command that runs the shrunk plan again, if it was saved.
-pub(super) fn replay_command(proof: &Proof, result: &Checked) -> Option<String> {
+pub(super) fn replay_command(proof: &Proof, result: &SubjectResult) -> Option<String> {
     let bin = result.program.as_ref().map(|program| {
         let bin = shell_words::quote(&program.command_line);
         format!(" --bin {bin}{}", program.names_flag)
@@ -110,7 +111,7 @@ pub(super) fn replay_command(proof: &Proof, result: &Checked) -> Option<String> 
 }
 
 /// The command that keeps the shrunk plan as a regression test of a program.
-pub(super) fn keep_command(proof: &Proof, result: &Checked) -> Option<String> {
+pub(super) fn keep_command(proof: &Proof, result: &SubjectResult) -> Option<String> {
     if result.basis.is_of_kept_plan {
         return None;
     }
@@ -174,7 +175,7 @@ pub(super) fn conditions_text(basis: &Basis) -> String {
 }
 
 /// The proof of a script that failed; empty for any other case.
-pub(super) fn script_proof(replayed: &Replayed, case: &CaseFile) -> String {
+pub(super) fn script_proof(replayed: &ReplayResult, case: &CaseFile) -> String {
     replayed
         .scripts
         .get(&case.path)

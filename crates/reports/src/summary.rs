@@ -12,8 +12,8 @@ use sibcheck_base::{
 };
 use sibcheck_engine::KeptState;
 use sibcheck_results::{
-    Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
-    conform, exit::Exit,
+    Found, LibraryFinding, LibraryResult, ReplayResult, Report, SubjectResult, VerifyResult,
+    caveats::caveats, conform, exit::Exit,
 };
 
 /// The width of proofs in columns.
@@ -137,7 +137,7 @@ fn headline(checked: &dyn AnyJudged) -> Option<String> {
     Some(format!("{} ({})", lead.explanation(), lead.anomaly))
 }
 
-pub(super) fn check(result: &Checked, report: &Report) -> Item {
+pub(super) fn check(result: &SubjectResult, report: &Report) -> Item {
     let program = result.program.as_ref();
     let name = phrases::name_of(report, result);
     let proof = result.proof.as_ref();
@@ -235,7 +235,7 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
 }
 
 /// An item for each finding, or one if there is none.
-pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
+pub(super) fn library(result: &LibraryResult, report: &Report) -> Vec<Item> {
     let name = Outside(&result.adapter);
     let repeat = format!("repeat with: {}", Outside(&report.command));
     let item = |found: &LibraryFinding| Item {
@@ -265,7 +265,7 @@ pub(super) fn library(result: &CheckedLibrary, report: &Report) -> Vec<Item> {
     }]
 }
 
-fn verify(verified: &Verified) -> Item {
+fn verify(verified: &VerifyResult) -> Item {
     let name = path(&verified.file).to_string();
     let verification = match &verified.judgement {
         Ok(verification) => verification,
@@ -328,7 +328,7 @@ fn by_claim<A: Object>(verdicts: &ByClaim<A>) -> (String, String) {
 }
 
 /// An item for each case that is not as expected, and one for all others.
-fn replay(replayed: &Replayed) -> Vec<Item> {
+fn replay(replayed: &ReplayResult) -> Vec<Item> {
     let (kept, broken): (Vec<_>, Vec<_>) = replayed
         .judged
         .iter()

@@ -7,7 +7,7 @@ use sibcheck_checkers::{Situation, calls::Model};
 use sibcheck_simulator::workloads::{AnySchema, Dialect, siblings::Contexts};
 
 #[cfg(feature = "command-line")]
-use sibcheck_results::Checked;
+use sibcheck_results::SubjectResult;
 
 /// The invariants that a valid result says nothing about. Empty for other outcomes.
 pub(super) struct UncheckedInvariants(Vec<Invariant>);
@@ -40,7 +40,7 @@ impl UncheckedInvariants {
     }
 
     #[cfg(feature = "command-line")]
-    pub(super) fn of_runs(result: &Checked) -> Self {
+    pub(super) fn of_runs(result: &SubjectResult) -> Self {
         let shape = &result.shape;
         let of_store = shape
             .store
@@ -98,7 +98,7 @@ impl UncheckedInvariants {
 
 /// Why sibling preservation was not checked of a store without contexts, or how to require it.
 #[cfg(feature = "command-line")]
-pub(super) fn sibling_remedy(result: &Checked) -> Option<&'static str> {
+pub(super) fn sibling_remedy(result: &SubjectResult) -> Option<&'static str> {
     let AnySchema::Siblings(schema) = result.shape.program.as_ref()?.words() else {
         return None;
     };

@@ -1,6 +1,6 @@
 //! The interface between commands and the formats of reports.
 
-use sibcheck_results::{Replayed, Report, Verified, conform, exit::Failure};
+use sibcheck_results::{ReplayResult, Report, VerifyResult, conform, exit::Failure};
 
 /// The content of a report: the result of a command.
 #[derive(Clone, Copy, Debug)]
@@ -10,9 +10,9 @@ pub enum ReportContent<'a> {
     /// The results of `sibcheck conform`.
     Conform(&'a conform::Report),
     /// The results of `sibcheck replay`.
-    Replay(&'a Replayed),
+    Replay(&'a ReplayResult),
     /// The result of `sibcheck verify` for one file.
-    Verify(&'a Verified),
+    Verify(&'a VerifyResult),
     /// Why a command failed.
     Failure(&'a Failure),
 }

@@ -39,7 +39,7 @@ pub struct CaseFile {
 
 /// The result of checking a file.
 #[derive(Clone, Debug)]
-pub struct Judged {
+pub struct CaseVerdict {
     /// The verdict that the file expects. `None` when it names none; then a valid outcome is
     /// expected.
     pub expected: Option<String>,

@@ -10,14 +10,14 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use crate::{Checked, ProgramFigures, RowState, covers::grouped};
+use crate::{ProgramFigures, RowState, SubjectResult, covers::grouped};
 
 /// The caveat for programs in virtual time whose memory addresses could not be fixed.
 pub const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \
     memory addresses stay random: allow personality(0x40000) in the container's seccomp profile";
 
 /// All caveats of a result, for the formats that have no place for its rows.
-pub fn caveats(result: &Checked) -> Vec<String> {
+pub fn caveats(result: &SubjectResult) -> Vec<String> {
     let mut caveats = warnings(result);
     let mut omissions = result.omissions();
     // What was declared and not tested is already the reason of the verdict.
@@ -34,7 +34,7 @@ pub fn caveats(result: &Checked) -> Vec<String> {
 }
 
 /// The caveats that are no rows.
-pub fn warnings(result: &Checked) -> Vec<String> {
+pub fn warnings(result: &SubjectResult) -> Vec<String> {
     let mut caveats = weaknesses(result);
     caveats.extend(
         result
@@ -46,7 +46,7 @@ pub fn warnings(result: &Checked) -> Vec<String> {
 }
 
 /// Why a VALID verdict is weaker than it seems, in a few words each. Other outcomes get only the warnings of their basis.
-pub fn weaknesses(result: &Checked) -> Vec<String> {
+pub fn weaknesses(result: &SubjectResult) -> Vec<String> {
     let shape = &result.shape;
     let tally = &result.tally;
     if tally.outcome() != Outcome::Valid {
@@ -105,7 +105,7 @@ pub fn weaknesses(result: &Checked) -> Vec<String> {
 }
 
 /// How many levels have few runs on purpose.
-fn lower_levels(result: &Checked, program: &ProgramFigures) -> usize {
+fn lower_levels(result: &SubjectResult, program: &ProgramFigures) -> usize {
     match result.shape.recovery {
         Some(_) => program.rungs.len().saturating_sub(1),
         None => 0,
@@ -113,7 +113,7 @@ fn lower_levels(result: &Checked, program: &ProgramFigures) -> usize {
 }
 
 /// Says if there were too few runs to cover every stratum.
-fn few_runs(result: &Checked) -> Option<String> {
+fn few_runs(result: &SubjectResult) -> Option<String> {
     let enough = result
         .basis
         .fewest_runs

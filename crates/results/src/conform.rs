@@ -18,7 +18,7 @@ pub struct Report {
     /// The number of nodes, or 0 if cases were given.
     pub nodes: u32,
     /// The demands or cases, in order.
-    pub cases: Vec<Conformed>,
+    pub cases: Vec<ConformCase>,
     /// Differences from the published samples that are allowed, one sentence each.
     pub notes: Vec<String>,
     /// Whether a node failed only because it needs a service that does not exist here.
@@ -29,7 +29,7 @@ pub struct Report {
 
 /// A demand or a case, and its result.
 #[derive(Debug)]
-pub struct Conformed {
+pub struct ConformCase {
     /// The demand, the name of a sample, or the path of a file.
     pub name: String,
     /// The result.
@@ -40,7 +40,7 @@ pub struct Conformed {
 #[derive(Debug)]
 pub enum CaseResult {
     /// A demand's operations were run and checked.
-    Run(Box<Ran>),
+    Run(Box<DemandRun>),
     /// The lines of a case were compared with those expected.
     Lines(Difference),
     /// The node failed in this way.
@@ -49,7 +49,7 @@ pub enum CaseResult {
 
 /// The run of a demand.
 #[derive(Debug)]
-pub struct Ran {
+pub struct DemandRun {
     /// The run, and the verdict on its history.
     pub run: CheckedRun,
     denied: Option<Denied>,
@@ -61,7 +61,7 @@ pub struct Ran {
     among_nodes: usize,
 }
 
-impl Ran {
+impl DemandRun {
     /// The run of a demand, with its message trace.
     pub fn new(demand: &Demand, run: CheckedRun, trace: &str) -> Self {
         let history = &*run.told;
@@ -124,7 +124,7 @@ impl CaseResult {
     /// Whether the demand or the case is met.
     pub fn is_met(&self) -> bool {
         match self {
-            Self::Run(ran) => ran.is_met(),
+            Self::Run(demand) => demand.is_met(),
             Self::Lines(difference) => difference.is_none(),
             Self::Failed(_) => false,
         }
@@ -141,10 +141,10 @@ impl Report {
     /// Returns the number of nodes in that case.
     pub fn silent_nodes(&self) -> Option<u32> {
         let runs = self.cases.iter().filter_map(|case| match &case.result {
-            CaseResult::Run(ran) => Some(ran),
+            CaseResult::Run(demand) => Some(demand),
             CaseResult::Lines(_) | CaseResult::Failed(_) => None,
         });
-        let among_nodes: usize = runs.map(|ran| ran.among_nodes).sum();
+        let among_nodes: usize = runs.map(|demand| demand.among_nodes).sum();
         (self.nodes > 1 && among_nodes == 0 && !self.is_met()).then_some(self.nodes)
     }
 

@@ -9,7 +9,7 @@ use sibcheck_campaign::{Breach, had_no_effect, logs::PatternCount};
 use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_simulator::{facts::Fact, runner::Shortfall, simulation::FaultName};
 
-use crate::{Checked, Proof};
+use crate::{Proof, SubjectResult};
 
 /// Something that every store goes through.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,7 +102,7 @@ pub struct Row {
 /// The reason of all that a search with a finding has not concluded.
 const ENDED_AT_FINDING: &str = "the search ended at a finding";
 
-impl Checked {
+impl SubjectResult {
     /// All rows of this result, with those of the kept cases of its report.
     pub fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
         // Only a program can have internal faults.

@@ -1,6 +1,6 @@
 //! What searches and commands return, and the exit codes that follow from it.
 //!
-//! A search returns a [`Report`], which has a [`Checked`] for each store or program. That result has the verdict, and a
+//! A search returns a [`Report`], which has a [`SubjectResult`] for each store or program. That result has the verdict, and a
 //! [`Row`] for all that the verdict covers or leaves out. The other commands have a module each. The formats in
 //! `sibcheck-reports` render these values.
 //!
@@ -40,18 +40,18 @@ pub use covers::{Aspect, Row, RowState, grouped};
 pub use program::ProgramFigures;
 pub use proof::Proof;
 pub use search::Report;
-pub use subject::Checked;
+pub use subject::SubjectResult;
 #[cfg(feature = "command-line")]
 pub use {
     job::JobRecord,
-    library::{CheckedLibrary, LibraryFinding},
-    merge::{Merged, ShardCounts, SubjectCounts},
-    replay::{Replayed, ReplayedRun},
-    verify::{Found, Judgement, Source, Verified},
+    library::{LibraryFinding, LibraryResult},
+    merge::{MergeResult, ShardCounts, SubjectCounts},
+    replay::{ReplayResult, ReplayedRun},
+    verify::{Found, Judgement, Source, VerifyResult},
 };
 // The figures of a program have values of these types of the driver.
 #[cfg(feature = "programs")]
 pub use {
-    program::Oddity,
+    program::ToleratedDeviation,
     sibcheck_driver::driver::{Deviation, UnknownRequest, UnsupportedKind},
 };

@@ -9,7 +9,7 @@ use crate::{Report, exit::Exit};
 
 /// The results for one library.
 #[derive(Debug)]
-pub struct CheckedLibrary {
+pub struct LibraryResult {
     /// The path of the adapter.
     pub adapter: String,
     /// What it declares.
@@ -56,7 +56,7 @@ impl From<Verdict> for Exit {
     }
 }
 
-impl CheckedLibrary {
+impl LibraryResult {
     /// How the process should exit, if this is the only result.
     pub fn exit(&self) -> Exit {
         let findings = self.findings.iter().map(|found| &found.finding);

@@ -8,11 +8,11 @@ use sibcheck_campaign::{Limits, Shard, Tally};
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 use sibcheck_stores::Store;
 
-use crate::{Basis, Checked, ProgramFigures, exit::Exit};
+use crate::{Basis, ProgramFigures, SubjectResult, exit::Exit};
 
 /// The report on a whole.
 #[derive(Debug)]
-pub struct Merged {
+pub struct MergeResult {
     /// The report in JSON.
     pub report: String,
     /// How the process should exit.
@@ -62,10 +62,14 @@ pub struct SubjectCounts {
 impl SubjectCounts {
     /// Adds up the counts of one subject in all shards, of which there must be one at least. Runs after the shard at
     /// `first_finding` do not count. The result has no proof.
-    pub fn add_up(store: Option<Store>, shards: &[&Self], first_finding: Option<usize>) -> Checked {
+    pub fn add_up(
+        store: Option<Store>,
+        shards: &[&Self],
+        first_finding: Option<usize>,
+    ) -> SubjectResult {
         let end = first_finding.map_or(shards.len(), |at| at + 1);
         let first = shards[0];
-        let mut result = Checked {
+        let mut result = SubjectResult {
             store,
             shape: first.shape.clone(),
             runs: 0,

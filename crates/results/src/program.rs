@@ -54,7 +54,7 @@ pub struct ProgramFigures {
     pub not_exercised: Vec<String>,
     /// The deviations from the protocol that were tolerated.
     #[cfg(feature = "programs")]
-    pub tolerated: Vec<Oddity>,
+    pub tolerated: Vec<ToleratedDeviation>,
     /// The error of the operating system that ended the check, if any.
     pub refused: Option<String>,
 }
@@ -62,7 +62,7 @@ pub struct ProgramFigures {
 /// A deviation of a program from the protocol that was tolerated.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg(feature = "programs")]
-pub struct Oddity {
+pub struct ToleratedDeviation {
     /// The kind of deviation.
     pub deviation: Deviation,
     /// How often.
@@ -94,16 +94,16 @@ impl ProgramFigures {
         text(&mut self.real_time_because, &other.real_time_because);
         text(&mut self.refused, &other.refused);
 
-        let mut tolerated: BTreeMap<_, Oddity> = BTreeMap::new();
-        for oddity in self
+        let mut tolerated: BTreeMap<_, ToleratedDeviation> = BTreeMap::new();
+        for entry in self
             .tolerated
             .drain(..)
             .chain(other.tolerated.iter().cloned())
         {
-            let count = oddity.count;
+            let count = entry.count;
             let known = tolerated
-                .entry(oddity.deviation)
-                .or_insert(Oddity { count: 0, ..oddity });
+                .entry(entry.deviation)
+                .or_insert(ToleratedDeviation { count: 0, ..entry });
             known.count += count;
         }
         self.tolerated = tolerated.into_values().collect();

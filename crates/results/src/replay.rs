@@ -7,7 +7,7 @@ use sibcheck_libraries::Finding;
 
 use crate::{
     NO_VIRTUAL_TIME,
-    cases::{CaseFile, Judged},
+    cases::{CaseFile, CaseVerdict},
     caveats::RANDOM_ADDRESSES,
     exit::{Exit, Failure},
 };
@@ -15,9 +15,9 @@ use crate::{
 /// The results of `sibcheck replay`.
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Replayed {
+pub struct ReplayResult {
     /// The cases that were checked.
-    pub judged: Vec<(CaseFile, Judged)>,
+    pub judged: Vec<(CaseFile, CaseVerdict)>,
     /// The cases that could not be checked, and why.
     pub unreadable: Vec<(PathBuf, Failure)>,
     /// The evidence for the cases that are scripts for a library.
@@ -47,7 +47,7 @@ pub struct ReplayedRun {
     pub timeline: String,
 }
 
-impl Replayed {
+impl ReplayResult {
     /// Why the verdicts may be weaker than they seem.
     pub fn caveats(&self) -> Vec<&'static str> {
         let mut caveats = Vec::new();

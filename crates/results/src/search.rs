@@ -5,9 +5,9 @@ use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::{KeptResult, Work};
 
-use crate::{Checked, exit::Exit};
 #[cfg(feature = "command-line")]
-use crate::{CheckedLibrary, JobRecord};
+use crate::{JobRecord, LibraryResult};
+use crate::{SubjectResult, exit::Exit};
 
 /// The results of `sibcheck check`.
 #[derive(Debug, Default)]
@@ -22,10 +22,10 @@ pub struct Report {
     /// How many threads there were.
     pub threads: usize,
     /// The results for each store and program.
-    pub checked: Vec<Checked>,
+    pub checked: Vec<SubjectResult>,
     /// The results for each library.
     #[cfg(feature = "command-line")]
-    pub libraries: Vec<CheckedLibrary>,
+    pub libraries: Vec<LibraryResult>,
     /// The results of the kept cases that ran first.
     pub kept: Vec<KeptResult>,
     /// Where the runs and the time went.
@@ -40,9 +40,9 @@ impl Report {
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
         let interrupted = self.interrupted.map(Exit::Interrupted);
-        let results = self.checked.iter().map(Checked::exit);
+        let results = self.checked.iter().map(SubjectResult::exit);
         #[cfg(feature = "command-line")]
-        let results = results.chain(self.libraries.iter().map(CheckedLibrary::exit));
+        let results = results.chain(self.libraries.iter().map(LibraryResult::exit));
         results
             .chain(self.kept.iter().map(|case| Exit::from(case.state)))
             .chain(interrupted)
@@ -50,7 +50,7 @@ impl Report {
     }
 
     /// The verdict on one result. An interrupted check is never valid.
-    pub fn outcome_of(&self, result: &Checked) -> Outcome {
+    pub fn outcome_of(&self, result: &SubjectResult) -> Outcome {
         match result.outcome() {
             Outcome::Valid if self.interrupted.is_some() => Outcome::Unknown,
             outcome => outcome,

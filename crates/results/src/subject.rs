@@ -18,7 +18,7 @@ use crate::{Aspect, Basis, ProgramFigures, Proof, Report, RowState, exit::Exit};
 
 /// The results for one store or program.
 #[derive(Debug)]
-pub struct Checked {
+pub struct SubjectResult {
     /// The store in this process, or `None` for a program.
     pub store: Option<Store>,
     /// The bounds of the plans.
@@ -43,7 +43,7 @@ pub struct Checked {
     pub basis: Basis,
 }
 
-impl Checked {
+impl SubjectResult {
     /// What the nodes of a program got from the working directory, if anything.
     pub fn provided_files(&self) -> Option<&str> {
         self.program.as_ref()?.provided_files.as_deref()

@@ -8,7 +8,7 @@ use crate::exit::Failure;
 
 /// The result of `sibcheck verify` for one file.
 #[derive(Debug)]
-pub struct Verified {
+pub struct VerifyResult {
     /// The file.
     pub file: PathBuf,
     /// Whether this is the only file.

@@ -20,7 +20,7 @@ use sibcheck_importers::{
     verify::{self, Error, Options},
 };
 use sibcheck_reports::ReportContent;
-use sibcheck_results::{Judgement, Verified};
+use sibcheck_results::{Judgement, VerifyResult};
 
 pub(super) use arguments::Arguments;
 use arguments::ModelChoice;
@@ -77,7 +77,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
     let mut exit = Exit::Holds;
     let mut reporter = arguments.format.begin(arguments.verbose);
     for file in files {
-        let verified = Verified {
+        let verified = VerifyResult {
             file: file.clone(),
             alone: count == 1,
             judgement: verify_path(options.clone(), file),

@@ -22,7 +22,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Page, ReportContent};
-use sibcheck_results::{Found, Judgement, Source, Verified};
+use sibcheck_results::{Found, Judgement, Source, VerifyResult};
 
 use crate::support::{self, empty_folder, of_each, root, search};
 
@@ -131,7 +131,7 @@ fn found<A: Object>(history: sibcheck_checkers::history::History<A>, verdict: Ve
 
 /// Asserts that the reports in all formats are harmless.
 fn assert_reported(found: Found, source: Option<Source>, whose: &str) {
-    let verified = Verified {
+    let verified = VerifyResult {
         file: whose.into(),
         alone: false,
         judgement: Ok(Judgement { found, source }),

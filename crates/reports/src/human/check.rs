@@ -22,8 +22,8 @@ use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::Work;
 use sibcheck_results::{
-    Checked, Oddity, ProgramFigures, Proof, Report, UnknownRequest, UnsupportedKind,
-    caveats::warnings,
+    ProgramFigures, Proof, Report, SubjectResult, ToleratedDeviation, UnknownRequest,
+    UnsupportedKind, caveats::warnings,
 };
 use sibcheck_simulator::{
     facts::Fact,
@@ -55,7 +55,7 @@ pub(super) fn write_check(
     if verbose {
         write_work(out, &report.work)?;
     }
-    let mut results: Vec<&Checked> = report.checked.iter().collect();
+    let mut results: Vec<&SubjectResult> = report.checked.iter().collect();
     results.order_by_key(|result| result.proof.is_some() || result.failed());
     // A saved proof has a command of its own that runs it again.
     let mut proved = results.iter().filter_map(|result| result.proof.as_ref());
@@ -78,7 +78,7 @@ pub(super) fn write_check(
 
 /// Writes that a signal has ended the check, unless a headline says so.
 pub(super) fn write_interruption(out: &mut String, report: &Report) -> fmt::Result {
-    let has_it_in_headline = |result: &Checked| result.interrupted_after(report).is_some();
+    let has_it_in_headline = |result: &SubjectResult| result.interrupted_after(report).is_some();
     match report.interrupted {
         Some(signal) if !report.checked.iter().any(has_it_in_headline) => writeln!(
             out,
@@ -112,7 +112,7 @@ fn write_work(out: &mut String, all: &[Work]) -> fmt::Result {
 /// The line with the subject and its verdict, which `scope` follows.
 pub(super) fn write_headline(
     out: &mut String,
-    result: &Checked,
+    result: &SubjectResult,
     report: &Report,
     scope: &str,
 ) -> fmt::Result {
@@ -163,7 +163,7 @@ pub(super) fn write_headline(
 /// Writes a result with its figures.
 pub(super) fn write_result(
     out: &mut String,
-    result: &Checked,
+    result: &SubjectResult,
     report: &Report,
     verbose: bool,
     (canvas, width): (Option<Canvas>, usize),
@@ -221,7 +221,7 @@ pub(super) fn write_result(
 fn write_program(
     out: &mut String,
     program: &ProgramFigures,
-    (result, verbose): (&Checked, bool),
+    (result, verbose): (&SubjectResult, bool),
     width: usize,
 ) -> fmt::Result {
     writeln!(
@@ -279,7 +279,7 @@ fn write_program(
             )?;
         }
     }
-    for text in program.tolerated.iter().map(tolerated) {
+    for text in program.tolerated.iter().map(describe_deviation) {
         writeln!(out, "{}", row("tolerated", &text, width))?;
     }
     if let Some(UnknownRequest { request, how }) = &program.unknown_request {
@@ -310,13 +310,13 @@ fn write_program(
 }
 
 /// What a program did wrong without failing: how often, where first, and the remedy.
-pub(super) fn tolerated(oddity: &Oddity) -> String {
-    let count = thousands(oddity.count);
-    let name = oddity.deviation.name();
+pub(super) fn describe_deviation(tolerated: &ToleratedDeviation) -> String {
+    let count = thousands(tolerated.count);
+    let name = tolerated.deviation.name();
     format!(
         "{count} {name} ({}): {}",
-        oddity.first,
-        oddity.deviation.remedy()
+        tolerated.first,
+        tolerated.deviation.remedy()
     )
 }
 
@@ -404,7 +404,7 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
 }
 
 /// The fault level at which a program first failed, unless an internal fault is the cause.
-pub(super) fn first_failure(result: &Checked) -> Option<String> {
+pub(super) fn first_failure(result: &SubjectResult) -> Option<String> {
     let program = result.program.as_ref()?;
     let mut faults = result
         .proof

@@ -6,7 +6,7 @@ use anstyle::{AnsiColor, Style};
 use serde_json::Value as Json;
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::Outcome;
-use sibcheck_results::conform::{CaseResult, Conformed, Ran, Report};
+use sibcheck_results::conform::{CaseResult, ConformCase, DemandRun, Report};
 use sibcheck_simulator::protocol::{Compared, Difference};
 
 use crate::phrases;
@@ -21,18 +21,18 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
         writeln!(out, "dialect {}", Outside(dialect))?;
     }
     let mut first = true;
-    for Conformed { name, result } in &report.cases {
+    for ConformCase { name, result } in &report.cases {
         let (outcome, mark) = if result.is_met() {
             (Outcome::Valid, "ok")
         } else {
             (Outcome::Violated, "FAIL")
         };
         let what = match result {
-            CaseResult::Run(ran) if ran.is_met() => match ran.refused {
+            CaseResult::Run(demand) if demand.is_met() => match demand.refused {
                 (0, _) => String::new(),
                 (refused, writes) => format!(" ({refused} of {writes} writes refused)"),
             },
-            CaseResult::Run(ran) => format!(": {}", ran.why_unmet()),
+            CaseResult::Run(demand) => format!(": {}", demand.why_unmet()),
             CaseResult::Lines(difference) if difference.is_none() => {
                 format!(": {}", count(difference.same() as u64, "line"))
             }
@@ -52,7 +52,7 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
         match result {
             // Only the first failure is shown in full, since later ones usually have the same
             // cause.
-            CaseResult::Run(ran) if !ran.is_met() && std::mem::take(&mut first) => {
+            CaseResult::Run(demand) if !demand.is_met() && std::mem::take(&mut first) => {
                 if let Some(nodes) = report.silent_nodes() {
                     writeln!(
                         out,
@@ -60,7 +60,7 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
                         filled(&phrases::silence(nodes), "  ", "    ", width)
                     )?;
                 }
-                write_ran(out, ran, width)?;
+                write_demand_run(out, demand, width)?;
             }
             CaseResult::Lines(difference) if !difference.is_none() => {
                 write_difference(out, difference, width)?;
@@ -86,10 +86,10 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
 }
 
 /// The violations in the run of a demand, and its messages.
-fn write_ran(out: &mut String, ran: &Ran, width: usize) -> fmt::Result {
-    write_violations(out, &*ran.run.told, "", Others::Names, width)?;
+fn write_demand_run(out: &mut String, demand: &DemandRun, width: usize) -> fmt::Result {
+    write_violations(out, &*demand.run.told, "", Others::Names, width)?;
     writeln!(out, "  messages")?;
-    for (from, to, body) in &ran.client_messages {
+    for (from, to, body) in &demand.client_messages {
         let line = Outside(format!("{from} → {to}  {body}")).to_string();
         for (first, part) in wrapped(&line, width.saturating_sub(8)) {
             let indent = if first { "    " } else { "        " };

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_results::{Checked, Row, RowState, grouped};
+use sibcheck_results::{Row, RowState, SubjectResult, grouped};
 
 use super::text::{count, wrapped};
 
@@ -16,7 +16,7 @@ fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::R
 }
 
 /// The rows in the long report on a result. Unless it is `verbose`, these are what its other lines do not say.
-pub(super) fn rows_to_show(result: &Checked, verbose: bool) -> Vec<Row> {
+pub(super) fn rows_to_show(result: &SubjectResult, verbose: bool) -> Vec<Row> {
     if verbose {
         return result.covers(&[]);
     }
@@ -37,7 +37,7 @@ pub(super) fn write_rows(out: &mut String, rows: &[Row], width: usize) -> fmt::R
 }
 
 /// Writes how many patterns the logs of a passed check have kept.
-pub(super) fn write_logs(out: &mut String, result: &Checked, width: usize) -> fmt::Result {
+pub(super) fn write_logs(out: &mut String, result: &SubjectResult, width: usize) -> fmt::Result {
     let patterns = &result.basis.log_patterns;
     let Some(lines) = patterns.iter().map(|pattern| pattern.lines).max() else {
         return Ok(());
@@ -51,7 +51,11 @@ pub(super) fn write_logs(out: &mut String, result: &Checked, width: usize) -> fm
 }
 
 /// Writes the faults that a passed check could have had. `--verbose` also lists what does not apply.
-pub(super) fn write_left_out(out: &mut String, result: &Checked, width: usize) -> fmt::Result {
+pub(super) fn write_left_out(
+    out: &mut String,
+    result: &SubjectResult,
+    width: usize,
+) -> fmt::Result {
     let rows = result.covers(&[]);
     let is_left_out = |row: &&Row| row.state == RowState::NotRequested;
     let names: Vec<_> = rows

@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{Answers, Delays, Efficiency, Tally};
 use sibcheck_checkers::{Outcome, Promise};
-use sibcheck_results::Checked;
+use sibcheck_results::SubjectResult;
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::phrases;
@@ -13,7 +13,7 @@ use crate::phrases;
 use super::text::{count, row, thousands, wrapped};
 
 /// Writes a few rows, at most `width` columns wide.
-pub(super) fn write_brief(out: &mut String, result: &Checked, width: usize) -> fmt::Result {
+pub(super) fn write_brief(out: &mut String, result: &SubjectResult, width: usize) -> fmt::Result {
     let tally = &result.tally;
     let mut row = |name: &str, text: &str| writeln!(out, "{}", row(name, text, width));
     write_saved_first(result, &mut row)?;
@@ -26,7 +26,7 @@ pub(super) fn write_brief(out: &mut String, result: &Checked, width: usize) -> f
 
 /// Writes what a program costs, and what of that is too much.
 pub(super) fn write_efficiency(
-    result: &Checked,
+    result: &SubjectResult,
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {
     let efficiency = result.tally.efficiency();
@@ -58,7 +58,7 @@ pub(super) fn write_efficiency(
 /// Writes every count, at most `width` columns wide.
 pub(super) fn write_all(
     out: &mut String,
-    result: &Checked,
+    result: &SubjectResult,
     threads: usize,
     width: usize,
 ) -> fmt::Result {
@@ -139,7 +139,7 @@ pub(super) fn write_all(
 }
 
 pub(super) fn write_saved_first(
-    result: &Checked,
+    result: &SubjectResult,
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {
     match &result.saved_first {
@@ -160,7 +160,7 @@ fn write_unknown(tally: &Tally, row: &mut impl FnMut(&str, &str) -> fmt::Result)
 
 /// The runs, for example:
 /// `300 of 300: 299 valid, 1 inconclusive; 29,876 operations and 2,700 final reads on 3 nodes`
-pub(crate) fn runs(result: &Checked) -> String {
+pub(crate) fn runs(result: &SubjectResult) -> String {
     let tally = &result.tally;
     let outcomes = [
         (tally.runs(Outcome::Valid), "valid"),
@@ -215,7 +215,7 @@ pub(crate) fn messages(tally: &Tally) -> String {
 }
 
 /// The kinds of faults that had an effect: how many affected something, and how many were planned.
-fn faults(Checked { tally, .. }: &Checked) -> String {
+fn faults(SubjectResult { tally, .. }: &SubjectResult) -> String {
     let kinds: Vec<String> = FaultName::ALL
         .into_iter()
         .filter_map(|name| Some((name.name(), tally.faults.get(&name)?)))

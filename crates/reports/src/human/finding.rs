@@ -5,11 +5,12 @@ use std::fmt::{self, Write};
 use crate::{phrases, timeline, writer::Canvas};
 use sibcheck_base::{outside::Outside, traceback};
 use sibcheck_checkers::Outcome;
-use sibcheck_results::{Checked, Deviation, Proof, Report, caveats::RANDOM_ADDRESSES};
+use sibcheck_results::{Deviation, Proof, Report, SubjectResult, caveats::RANDOM_ADDRESSES};
 
 use super::{
     check::{
-        first_failure, notes_on_time, tolerated, write_headline, write_interruption, write_result,
+        describe_deviation, first_failure, notes_on_time, write_headline, write_interruption,
+        write_result,
     },
     covers::write_rows,
     diagram::picture,
@@ -52,7 +53,7 @@ pub(super) fn write_findings(
 }
 
 /// The end of a headline that names the dialect of a program.
-fn dialect_of(result: &Checked) -> String {
+fn dialect_of(result: &SubjectResult) -> String {
     let program = result.program.as_ref();
     program.map_or_else(String::new, |program| {
         format!(", dialect {}", program.dialect)
@@ -61,7 +62,7 @@ fn dialect_of(result: &Checked) -> String {
 
 fn write_finding(
     out: &mut String,
-    (result, proof): (&Checked, &Proof),
+    (result, proof): (&SubjectResult, &Proof),
     report: &Report,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
@@ -98,7 +99,12 @@ fn write_finding(
 }
 
 /// Writes the observed causes of a finding, and what else is needed to understand it.
-fn write_context(out: &mut String, result: &Checked, proof: &Proof, width: usize) -> fmt::Result {
+fn write_context(
+    out: &mut String,
+    result: &SubjectResult,
+    proof: &Proof,
+    width: usize,
+) -> fmt::Result {
     let causes = timeline::causes(&*proof.judged.told, &proof.trace);
     // The failure of a node quotes the end of its log.
     let failure = proof
@@ -139,9 +145,12 @@ fn write_context(out: &mut String, result: &Checked, proof: &Proof, width: usize
         }
         warnings.extend(notes_on_time(program));
         // How nodes end after a run cannot explain what happened in it.
-        let oddities = program.tolerated.iter();
-        let oddities = oddities.filter(|oddity| oddity.deviation != Deviation::StaysAlive);
-        warnings.extend(oddities.map(|oddity| format!("tolerated {}", tolerated(oddity))));
+        let deviations = program.tolerated.iter();
+        let deviations =
+            deviations.filter(|tolerated| tolerated.deviation != Deviation::StaysAlive);
+        warnings.extend(
+            deviations.map(|tolerated| format!("tolerated {}", describe_deviation(tolerated))),
+        );
         warnings.extend(program.refused.clone());
     }
     write_notes(

@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::Outcome;
-use sibcheck_results::{CheckedLibrary, Report};
+use sibcheck_results::{LibraryResult, Report};
 
 use super::text::{BOLD, color, row, verdict_word, wrapped};
 
@@ -38,7 +38,7 @@ pub(super) fn write_libraries(
 
 fn write_library(
     out: &mut String,
-    result: &CheckedLibrary,
+    result: &LibraryResult,
     report: &Report,
     verbose: bool,
     width: usize,

@@ -7,7 +7,7 @@ use sibcheck_campaign::{
     Repeats,
     annotation::{self, Kind},
 };
-use sibcheck_results::{Checked, Proof};
+use sibcheck_results::{Proof, SubjectResult};
 use sibcheck_simulator::plans::Time;
 
 use crate::{phrases, timeline::last_steps};
@@ -22,7 +22,7 @@ const LAST_OPERATIONS: usize = 10;
 pub(super) fn write_proof(
     out: &mut String,
     proof: &Proof,
-    result: &Checked,
+    result: &SubjectResult,
     width: usize,
 ) -> fmt::Result {
     if let Some((lead, others)) = lead_and_others(&*proof.judged.told) {
@@ -118,7 +118,7 @@ pub(super) fn write_notes(
 pub(super) fn write_repeats(
     out: &mut String,
     proof: &Proof,
-    result: &Checked,
+    result: &SubjectResult,
     width: usize,
 ) -> fmt::Result {
     if let Some(Repeats { failed, runs }) = proof.repeats {
@@ -137,7 +137,7 @@ pub(super) fn write_repeats(
 pub(super) fn write_commands(
     out: &mut String,
     proof: &Proof,
-    result: &Checked,
+    result: &SubjectResult,
     width: usize,
 ) -> fmt::Result {
     match &proof.saved {

@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::Outcome;
 use sibcheck_results::{
-    Replayed,
+    ReplayResult,
     cases::{CaseFile, Kind},
     exit::Exit,
 };
@@ -23,7 +23,7 @@ use super::{
 /// the others, and for a single case.
 pub(super) fn write_replay(
     out: &mut String,
-    replayed: &Replayed,
+    replayed: &ReplayResult,
     others: Others,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {

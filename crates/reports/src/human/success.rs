@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::outside::Outside;
 use sibcheck_results::{
-    Checked, ProgramFigures, Report,
+    ProgramFigures, Report, SubjectResult,
     caveats::{RANDOM_ADDRESSES, weaknesses},
 };
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
@@ -100,7 +100,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
 }
 
 /// The kinds of faults that had an effect.
-fn faults(result: &Checked) -> String {
+fn faults(result: &SubjectResult) -> String {
     let had_effect = |name: &FaultName| {
         result
             .tally
@@ -133,11 +133,11 @@ fn program_warnings(program: &ProgramFigures) -> Vec<String> {
         let kinds: Vec<&str> = kinds.iter().map(|each| each.kind.name()).collect();
         warnings.push(format!("{label}: {}", kinds.join(", ")));
     }
-    warnings.extend(program.tolerated.iter().map(|oddity| {
+    warnings.extend(program.tolerated.iter().map(|tolerated| {
         format!(
             "tolerated {} {}",
-            thousands(oddity.count),
-            oddity.deviation.name()
+            thousands(tolerated.count),
+            tolerated.deviation.name()
         )
     }));
     if program.time == Time::Real && program.real_time_because.is_some() {

@@ -6,7 +6,7 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside;
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
-use sibcheck_results::{Found, Judgement, Verified};
+use sibcheck_results::{Found, Judgement, VerifyResult};
 
 use crate::writer::Canvas;
 
@@ -19,7 +19,7 @@ use super::{
 
 pub(super) fn write_verified(
     out: &mut String,
-    verified: &Verified,
+    verified: &VerifyResult,
     (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {

@@ -13,10 +13,11 @@ use sibcheck_campaign::{
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
 use sibcheck_results::{
-    Basis, Checked, Found, Judgement, ProgramFigures, Proof, Replayed, Report, Verified,
+    Basis, Found, Judgement, ProgramFigures, Proof, ReplayResult, Report, SubjectResult,
+    VerifyResult,
     cases::{self, CaseFile},
     caveats::caveats,
-    conform::{self, CaseResult, Conformed},
+    conform::{self, CaseResult, ConformCase},
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
@@ -131,7 +132,7 @@ pub fn libraries(report: &Json) -> &[Json] {
     }
 }
 
-fn verify(verified: &Verified) -> Json {
+fn verify(verified: &VerifyResult) -> Json {
     let file = Some(verified.file.to_string_lossy().into_owned());
     match &verified.judgement {
         Ok(verification) => json!(objects::VerifyReport {
@@ -190,8 +191,8 @@ fn verify_report(verification: &Judgement) -> objects::VerifyReport {
     }
 }
 
-fn replay(replayed: &Replayed) -> Json {
-    let case = |(case, result): &(CaseFile, cases::Judged)| objects::CaseRecord {
+fn replay(replayed: &ReplayResult) -> Json {
+    let case = |(case, result): &(CaseFile, cases::CaseVerdict)| objects::CaseRecord {
         path: case.path.to_string_lossy().into_owned(),
         kind: case.kind.to_string(),
         expected: result.expected.clone(),
@@ -226,7 +227,7 @@ pub fn line(json: &Json) -> String {
     outside::json_text(&format!("{json:#}\n")).into_owned()
 }
 
-pub(super) fn store(result: &Checked, report: &Report) -> Json {
+pub(super) fn store(result: &SubjectResult, report: &Report) -> Json {
     let shape = &result.shape;
     let tally = &result.tally;
     let finding = |is_wanted: fn(&Proof) -> bool, is_conditional: bool| {
@@ -291,7 +292,7 @@ pub(super) fn store(result: &Checked, report: &Report) -> Json {
 }
 
 /// What probes saw broken, with the flags that demand it.
-fn broken_promises(result: &Checked) -> Option<String> {
+fn broken_promises(result: &SubjectResult) -> Option<String> {
     let mut rows = result.omissions();
     rows.retain(|row| row.state == sibcheck_results::RowState::NotPromised);
     let faults = sibcheck_results::grouped(&rows)
@@ -378,7 +379,7 @@ const fn outcomes(
     }
 }
 
-fn program(program: &ProgramFigures, result: &Checked) -> objects::ProgramRecord {
+fn program(program: &ProgramFigures, result: &SubjectResult) -> objects::ProgramRecord {
     let levels = program.rungs.iter().map(|level| objects::FaultLevel {
         name: level.name.to_string(),
         faults: level.faults.iter().map(|fault| fault.name()).collect(),
@@ -427,7 +428,7 @@ fn program(program: &ProgramFigures, result: &Checked) -> objects::ProgramRecord
         tolerated: program
             .tolerated
             .iter()
-            .map(|oddity| (oddity.deviation.name(), oddity.count))
+            .map(|tolerated| (tolerated.deviation.name(), tolerated.count))
             .collect(),
         failure: program
             .refused
@@ -487,7 +488,7 @@ fn conform(report: &conform::Report) -> Json {
     })
 }
 
-fn protocol_test(case: &Conformed) -> objects::ProtocolTest {
+fn protocol_test(case: &ConformCase) -> objects::ProtocolTest {
     let mut test = objects::ProtocolTest {
         name: case.name.clone(),
         outcome: match &case.result {
@@ -498,12 +499,12 @@ fn protocol_test(case: &Conformed) -> objects::ProtocolTest {
         ..objects::ProtocolTest::default()
     };
     match &case.result {
-        CaseResult::Run(ran) => {
-            let messages = ran.client_messages.iter();
+        CaseResult::Run(demand) => {
+            let messages = demand.client_messages.iter();
             test.run = Some(objects::ProtocolRun {
-                fault: (!ran.is_met()).then(|| ran.why_unmet()),
-                refused: ran.refused.0,
-                verdict: ran.run.told.to_json(),
+                fault: (!demand.is_met()).then(|| demand.why_unmet()),
+                refused: demand.refused.0,
+                verdict: demand.run.told.to_json(),
                 said: messages
                     .map(|(from, to, body)| json!({"from": from, "to": to, "body": body}))
                     .collect(),

@@ -13,13 +13,13 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
-use sibcheck_results::{Checked, Proof, caveats::caveats};
+use sibcheck_results::{Proof, SubjectResult, caveats::caveats};
 use sibcheck_simulator::simulation::FaultName;
 
 use super::{Section, log_title, plot, proof, text, title};
 
 /// A store or program: what was found, and how it was checked.
-pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> Section {
+pub(super) fn subject_section(result: &SubjectResult, outcome: Outcome, at: usize) -> Section {
     let subject = result.subject();
     let proof = result.proof.as_ref();
     let sentence =
@@ -46,7 +46,7 @@ pub(super) fn subject_section(result: &Checked, outcome: Outcome, at: usize) -> 
     }
 }
 
-fn found(result: &Checked, proof: &Proof, at: usize) -> Markup {
+fn found(result: &SubjectResult, proof: &Proof, at: usize) -> Markup {
     let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
     html! {
         @if result.basis.is_conditional() { (text(&phrases::conditions_text(&result.basis))) }
@@ -77,7 +77,7 @@ fn found(result: &Checked, proof: &Proof, at: usize) -> Markup {
 }
 
 /// The statistics over all runs.
-fn whole(result: &Checked) -> Markup {
+fn whole(result: &SubjectResult) -> Markup {
     let tally = &result.tally;
     let caveats = caveats(result);
     let efficiency = tally.efficiency();
@@ -142,7 +142,7 @@ fn level_table(levels: &[FaultLevel]) -> Markup {
 }
 
 /// The faults by kind: how many were planned, and how many affected something.
-fn faults(result: &Checked) -> Markup {
+fn faults(result: &SubjectResult) -> Markup {
     let faults = &result.tally.faults;
     html! {
         @if !faults.is_empty() {

@@ -9,7 +9,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
 use sibcheck_importers::import::Remark;
 use sibcheck_results::{
-    CheckedLibrary, Found, Report, Verified,
+    Found, LibraryResult, Report, VerifyResult,
     conform::{self, CaseResult},
 };
 
@@ -141,7 +141,7 @@ fn of_report(report: &Report) -> Vec<Section> {
     sections
 }
 
-fn add_library(sections: &mut Vec<Section>, result: &CheckedLibrary, report: &Report) {
+fn add_library(sections: &mut Vec<Section>, result: &LibraryResult, report: &Report) {
     for found in &result.findings {
         sections.push(library::section(
             &result.adapter,
@@ -159,7 +159,7 @@ fn add_library(sections: &mut Vec<Section>, result: &CheckedLibrary, report: &Re
     });
 }
 
-fn of_file(verified: &Verified, at: usize) -> Section {
+fn of_file(verified: &VerifyResult, at: usize) -> Section {
     let file = outside::path(&verified.file).to_string();
     let verification = match &verified.judgement {
         Ok(verification) => verification,

@@ -4,7 +4,7 @@ use sibcheck_base::sorting::Order;
 
 use maud::{Markup, html};
 
-use crate::picture::{Replaced, StoredVersion, Versions};
+use crate::picture::{Replacement, StoredVersion, Versions};
 
 use super::{diagram::short, layout::pixels};
 
@@ -94,7 +94,12 @@ fn places(versions: &Versions) -> Vec<(i32, i32)> {
     columns.iter().map(place).collect()
 }
 
-fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize], is_labelled: bool) -> Markup {
+fn edge(
+    replaced: &Replacement,
+    places: &[(i32, i32)],
+    wrong: &[usize],
+    is_labelled: bool,
+) -> Markup {
     let (from, above) = places[replaced.old];
     let (to, below) = places[replaced.by];
     let middle = |row: i32| row * (HEIGHT + DOWN) + 4 + HEIGHT / 2;

@@ -26,7 +26,7 @@ pub use messages::Arrow;
 pub use states::States;
 pub(crate) use trace::is_handshake;
 pub use trace::{Fate, Message, Trace};
-pub use versions::{Disagreement, Replaced, StoredVersion, Versions};
+pub use versions::{Disagreement, Replacement, StoredVersion, Versions};
 pub use ways::{Hop, Way};
 
 /// A space-time diagram.

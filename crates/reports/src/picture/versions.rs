@@ -20,7 +20,7 @@ pub struct Versions {
     /// The versions, in the order in which they were written.
     pub stored: Vec<StoredVersion>,
     /// Which of them replaced which. What follows from others is left out.
-    pub replaced: Vec<Replaced>,
+    pub replaced: Vec<Replacement>,
     /// The first place where contexts and clocks disagree, if a checker found one.
     pub disagreement: Option<Disagreement>,
     /// How many versions were left out.
@@ -46,7 +46,7 @@ pub struct StoredVersion {
 
 /// One version replaced another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Replaced {
+pub struct Replacement {
     /// The position of the earlier version.
     pub old: usize,
     /// The position of the later one.
@@ -97,7 +97,7 @@ impl Versions {
             .union(&needed(&clocks))
             .copied()
             .collect::<Pairs>();
-        let replaced = either.into_iter().map(|(old, by)| Replaced {
+        let replaced = either.into_iter().map(|(old, by)| Replacement {
             old,
             by,
             by_context: contexts.contains(&(old, by)),
