@@ -10,7 +10,7 @@ use sibcheck_driver::{
 };
 use sibcheck_engine::Policy;
 use sibcheck_results::{
-    conform::{CaseResult, ConformCase, DemandRun, Report},
+    conform::{CaseResult, ConformCase, ConformResult, DemandRun},
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
@@ -31,10 +31,10 @@ pub(crate) fn run(
     programs: Vec<SelectedProgram>,
     cases: &[(String, Case)],
     observer: &dyn Observer,
-) -> Result<Report, Failure> {
+) -> Result<ConformResult, Failure> {
     let interrupt = observer.interrupt();
     let folder = Temporary::new("conform").map_err(|error| Failure::machine(error.to_string()))?;
-    let mut report = Report::default();
+    let mut report = ConformResult::default();
     for SelectedProgram { mut profile, .. } in programs {
         let first = report.cases.len();
         // The cases have their own operations, and no faults.
@@ -79,7 +79,7 @@ fn check_dialects(
     probes: &mut Probes,
     profile: &Profile,
     observer: &dyn Observer,
-    report: &mut Report,
+    report: &mut ConformResult,
 ) -> Result<(), Failure> {
     let mut dialects = program::dialects(probes, profile, observer)?;
     dialects.sort_by_key(|named| named.dialect != Dialect::LinKv);
@@ -106,7 +106,7 @@ fn check_dialects(
 fn check_demands(
     subject: &ProgramUnderTest,
     shape: &Shape,
-    report: &mut Report,
+    report: &mut ConformResult,
 ) -> Result<(), Failure> {
     let mut demands = demands(subject.dialect(), shape);
     if let (AnySchema::Registers(schema), true) =
@@ -156,7 +156,7 @@ fn check_demands(
 
 /// Compares a program with the published samples of its dialect. Differences are only notes, unless `--strict`
 /// makes them failures.
-fn compare_samples(program: &Program, report: &mut Report) -> Result<(), Failure> {
+fn compare_samples(program: &Program, report: &mut ConformResult) -> Result<(), Failure> {
     if !report.is_met() {
         return Ok(());
     }
@@ -179,7 +179,7 @@ fn run_case(
     program: &Program,
     case: &Case,
     number: usize,
-    report: &mut Report,
+    report: &mut ConformResult,
 ) -> Result<CaseResult, Failure> {
     let program = Program {
         folder: program.folder.join(format!("case-{number}")),

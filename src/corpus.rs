@@ -30,7 +30,7 @@ use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
 use sibcheck_node::{Server, serve};
-use sibcheck_results::cases::{CaseFile, CaseVerdict, Kind};
+use sibcheck_results::cases::{CaseFile, CaseKind, CaseVerdict};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{InvariantName, Plan, PlanError},
@@ -85,7 +85,7 @@ pub struct SavedCase {
     /// Where it is.
     pub path: PathBuf,
     /// What it is.
-    pub kind: Kind,
+    pub kind: CaseKind,
 }
 
 impl From<SavedCase> for CaseFile {
@@ -142,7 +142,7 @@ pub fn find(path: &Path) -> Result<Vec<SavedCase>, CorpusError> {
         error,
     };
     if !fs::metadata(path).map_err(io_error)?.is_dir() {
-        let kind = kind(path).or_else(|| is_history(path).then_some(Kind::History));
+        let kind = kind(path).or_else(|| is_history(path).then_some(CaseKind::History));
         let kind = kind.ok_or_else(|| CorpusError::Malformed {
             path: path.to_owned(),
             what: "unknown file type: plans end in .json, histories in .jsonl, \
@@ -184,7 +184,7 @@ fn is_history(path: &Path) -> bool {
     })
 }
 
-fn kind(path: &Path) -> Option<Kind> {
+fn kind(path: &Path) -> Option<CaseKind> {
     let absolute = std::path::absolute(path).ok()?;
     let folder = absolute.parent()?;
     let mut names = folder.iter().rev().map(Some).chain([None, None, None]);
@@ -194,7 +194,7 @@ fn kind(path: &Path) -> Option<Kind> {
     if is_fuzz(above) || (of_cargo_fuzz.contains(&above) && is_fuzz(top)) {
         let meant = |(name, _): &&(&str, _)| target == Some(name.as_ref());
         if let Some((target, _)) = TARGETS.iter().find(meant) {
-            return Some(Kind::Fuzz(target));
+            return Some(CaseKind::Fuzz(target));
         }
     }
     // What gzip has packed keeps its name before the last dot.
@@ -205,9 +205,9 @@ fn kind(path: &Path) -> Option<Kind> {
         path.as_os_str()
     };
     match Path::new(name).extension()?.to_str()? {
-        "json" => Some(Kind::Plan),
-        "jsonl" => Some(Kind::History),
-        "txt" => Some(Kind::Conformance),
+        "json" => Some(CaseKind::Plan),
+        "jsonl" => Some(CaseKind::History),
+        "txt" => Some(CaseKind::Conformance),
         _ => None,
     }
 }
@@ -249,7 +249,7 @@ impl SavedCase {
         runner: &mut PlanRunner<'_>,
     ) -> Result<CaseVerdict, CorpusError> {
         match self.kind {
-            Kind::Plan => {
+            CaseKind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
                 if Script::read(&text).is_ok() {
                     return Err(self.malformed(&"it is a script for a library; add --library FILE"));
@@ -259,9 +259,9 @@ impl SavedCase {
                 }
                 self.check_plan(&text, runner)
             }
-            Kind::History => self.check_history(),
-            Kind::Conformance => self.check_conformance_case(&self.text(files::Kind::Case)?),
-            Kind::Fuzz(target) => {
+            CaseKind::History => self.check_history(),
+            CaseKind::Conformance => self.check_conformance_case(&self.text(files::Kind::Case)?),
+            CaseKind::Fuzz(target) => {
                 let bytes = files::read(&self.path, files::Kind::FuzzInput);
                 let bytes = bytes.map_err(|error| self.unreadable(error))?;
                 Ok(check_fuzz_input(target, &bytes))
@@ -549,22 +549,22 @@ mod tests {
     #[test]
     fn place_and_name_decide_the_kind() {
         let kind = |path: &str| kind(Path::new(path));
-        assert_eq!(kind("corpora/plans/a.json"), Some(Kind::Plan));
-        assert_eq!(kind("a.jsonl"), Some(Kind::History));
-        assert_eq!(kind("x/conformance/vc.txt"), Some(Kind::Conformance));
+        assert_eq!(kind("corpora/plans/a.json"), Some(CaseKind::Plan));
+        assert_eq!(kind("a.jsonl"), Some(CaseKind::History));
+        assert_eq!(kind("x/conformance/vc.txt"), Some(CaseKind::Conformance));
         assert_eq!(
             kind("corpora/fuzz/clock_merge/seed"),
-            Some(Kind::Fuzz("clock_merge"))
+            Some(CaseKind::Fuzz("clock_merge"))
         );
         let crash = kind("fuzz/artifacts/clock_merge/crash-0123");
-        assert_eq!(crash, Some(Kind::Fuzz("clock_merge")));
+        assert_eq!(crash, Some(CaseKind::Fuzz("clock_merge")));
         assert_eq!(
             kind("fuzz/corpus/clock_merge/0123"),
-            Some(Kind::Fuzz("clock_merge"))
+            Some(CaseKind::Fuzz("clock_merge"))
         );
         assert_eq!(kind("elsewhere/artifacts/clock_merge/crash-0123"), None);
         assert_eq!(kind("corpora/fuzz/unknown/seed"), None);
-        assert_eq!(kind("plan.json.gz"), Some(Kind::Plan));
+        assert_eq!(kind("plan.json.gz"), Some(CaseKind::Plan));
         assert_eq!(kind("notes.md"), None);
     }
 }

@@ -11,7 +11,7 @@ use sibcheck_base::{outside, registry::lock, traceback};
 use sibcheck_campaign::Observed;
 use sibcheck_checkers::{AnyJudged, history::OpId};
 use sibcheck_reports::timeline;
-use sibcheck_results::{ReplayedRun, cases::Kind};
+use sibcheck_results::{ReplayedRun, cases::CaseKind};
 use sibcheck_simulator::plans::Plan;
 
 use crate::{
@@ -89,7 +89,7 @@ impl RunRecorder<'_> {
         if !observed.is_finding() && path.ends_with(PLAN_FILE) {
             let saved = SavedCase {
                 path: path.with_file_name(HISTORY_FILE),
-                kind: Kind::History,
+                kind: CaseKind::History,
             };
             if let Some(saved) = saved.judge(None).ok().and_then(|saved| saved.evidence) {
                 run.notes.push(first_difference(&*saved, checked));

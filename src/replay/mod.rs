@@ -23,7 +23,7 @@ use sibcheck_engine::{KeptCase, KeptState, Replay};
 use sibcheck_libraries::Finding;
 use sibcheck_results::{
     ReplayedRun,
-    cases::{CaseVerdict, Kind},
+    cases::{CaseKind, CaseVerdict},
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
@@ -149,7 +149,7 @@ impl<'a> Worker<'a> {
         let results = self.recorder.results;
         let smaller = match (case.library(), case.source.programs.of(path)) {
             (Some(library), _) => self.runner(library)?.shrink(path, results, handler),
-            (_, Some(replayer)) if case.saved.kind == Kind::Plan && !case.is_in_folder() => {
+            (_, Some(replayer)) if case.saved.kind == CaseKind::Plan && !case.is_in_folder() => {
                 shrink(path, replayer, handler).transpose()?
             }
             _ => None,
@@ -185,7 +185,7 @@ impl<'a> Worker<'a> {
             Some(Err(failure)) => (Err(failure), None),
             None => {
                 let verdict = if case.source.is_kept
-                    && case.saved.kind == Kind::Plan
+                    && case.saved.kind == CaseKind::Plan
                     && let Some(kept) = &kept
                 {
                     self.check_kept(kept, &case.source.programs).transpose()

@@ -4,7 +4,7 @@ use std::{path::Path, rc::Rc};
 
 use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
 use sibcheck_engine::{Engine, Progress, Shard, StopRule};
-use sibcheck_results::{Row, exit::Failure};
+use sibcheck_results::{CoverageRow, exit::Failure};
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     simulation::FaultName,
@@ -27,7 +27,7 @@ pub(super) struct InProcessSearch<'a, S: Subject> {
     /// The faults that were requested by name.
     pub(super) requested_faults: &'a [FaultName],
     /// The rows of what its plans do not have.
-    pub(super) excluded: Vec<Row>,
+    pub(super) excluded: Vec<CoverageRow>,
     /// Whether a flag declares that it recovers.
     pub(super) declares_recovery: bool,
     /// Sets the subject up for a kept plan.

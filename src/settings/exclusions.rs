@@ -3,7 +3,7 @@
 use sibcheck_campaign::Subject as _;
 use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
 use sibcheck_results::{
-    Aspect, Row,
+    Aspect, CoverageRow,
     RowState::{self, DoesNotApply, NotPromised, NotRequested, NotTested},
 };
 use sibcheck_simulator::{
@@ -58,7 +58,7 @@ impl<'a> PlanScope<'a> {
     }
 
     /// A row for each aspect that the plans do not have.
-    pub(crate) fn exclusions(&self) -> Vec<Row> {
+    pub(crate) fn exclusions(&self) -> Vec<CoverageRow> {
         let row = |aspect: Aspect| {
             let (state, detail) = match aspect {
                 Aspect::Replication => (self.shape.nodes == 1).then(|| self.why_one_node()),

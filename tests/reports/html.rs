@@ -477,7 +477,7 @@ fn traces_of_earlier_versions_are_read() {
         .collect();
     let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*run.told).messages);
     assert_eq!(new.len(), old.len());
-    let arrived = |messages: &[sibcheck_reports::picture::Message]| -> Vec<_> {
+    let arrived = |messages: &[sibcheck_reports::picture::TraceMessage]| -> Vec<_> {
         messages
             .iter()
             .map(|message| (message.sent, message.ended, message.fate.arrives()))

@@ -478,7 +478,7 @@ fn replay(replayed: &ReplayResult) -> TestSuite {
     suite
 }
 
-fn conform(report: &conform::Report) -> TestSuite {
+fn conform(report: &conform::ConformResult) -> TestSuite {
     let dialect = report.dialect.as_deref();
     let name = dialect.map_or_else(|| "conform".to_owned(), |name| format!("conform {name}"));
     let mut suite = TestSuite::new(Outside(name).to_string());

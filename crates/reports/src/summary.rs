@@ -366,7 +366,7 @@ fn replay(replayed: &ReplayResult) -> Vec<Item> {
     items
 }
 
-fn conform(report: &conform::Report) -> Item {
+fn conform(report: &conform::ConformResult) -> Item {
     let dialect = report.dialect.as_deref().unwrap_or("given cases");
     let unmet: Vec<String> = report
         .cases

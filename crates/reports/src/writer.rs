@@ -8,7 +8,7 @@ pub enum ReportContent<'a> {
     /// The results of `sibcheck check` and `sibcheck fuzz`.
     Check(&'a Report),
     /// The results of `sibcheck conform`.
-    Conform(&'a conform::Report),
+    Conform(&'a conform::ConformResult),
     /// The results of `sibcheck replay`.
     Replay(&'a ReplayResult),
     /// The result of `sibcheck verify` for one file.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_campaign::{FaultLevel, logs::PatternCount};
 use sibcheck_simulator::simulation::FaultName;
 
-use crate::Row;
+use crate::CoverageRow;
 
 /// The caveat for plans and profiles that asked for virtual time on a machine without it.
 pub const NO_VIRTUAL_TIME: &str = "there is no virtual time on this machine, so runs do not repeat exactly, and a bug that depends on timing may pass";
@@ -28,10 +28,10 @@ pub struct Basis {
     pub broken_promises: Option<String>,
     /// The rows of what the plans do not have.
     #[serde(default)]
-    pub excluded: Vec<Row>,
+    pub excluded: Vec<CoverageRow>,
     /// The rows of the program's dialects that have no result.
     #[serde(default)]
-    pub other_dialects: Vec<Row>,
+    pub other_dialects: Vec<CoverageRow>,
     /// Whether a flag or the profile declares that the store recovers.
     #[serde(default)]
     pub declares_recovery: bool,

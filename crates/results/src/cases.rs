@@ -6,7 +6,7 @@ use sibcheck_checkers::{AnyJudged, Outcome};
 
 /// The kind of a file in the corpus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum CaseKind {
     /// A plan to be run.
     Plan,
     /// A recorded history to be checked.
@@ -17,7 +17,7 @@ pub enum Kind {
     Fuzz(&'static str),
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for CaseKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::Plan => "plan",
@@ -34,7 +34,7 @@ pub struct CaseFile {
     /// Where it is.
     pub path: PathBuf,
     /// What it is.
-    pub kind: Kind,
+    pub kind: CaseKind,
 }
 
 /// The result of checking a file.

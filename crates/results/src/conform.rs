@@ -12,7 +12,7 @@ use crate::exit::Exit;
 
 /// The results of `sibcheck conform`.
 #[derive(Debug, Default)]
-pub struct Report {
+pub struct ConformResult {
     /// The dialect that was tested, or `None` if cases were given.
     pub dialect: Option<String>,
     /// The number of nodes, or 0 if cases were given.
@@ -131,7 +131,7 @@ impl CaseResult {
     }
 }
 
-impl Report {
+impl ConformResult {
     /// Whether all demands and cases are met.
     pub fn is_met(&self) -> bool {
         self.cases.iter().all(|case| case.result.is_met())

@@ -79,8 +79,8 @@ impl RowState {
     }
 
     /// A row in this state.
-    pub fn row(self, name: impl Into<String>, detail: impl Into<String>) -> Row {
-        Row {
+    pub fn row(self, name: impl Into<String>, detail: impl Into<String>) -> CoverageRow {
+        CoverageRow {
             name: name.into(),
             state: self,
             detail: detail.into(),
@@ -90,7 +90,7 @@ impl RowState {
 
 /// One thing that a verdict covers or leaves out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Row {
+pub struct CoverageRow {
     /// `replication`, a kind of fault, `recovery`, a pattern for logs, `dialect NAME` or `kept case PATH`.
     pub name: String,
     /// `passed`, `failed`, `does-not-apply`, `not-promised`, `not-requested` or `not-tested`.
@@ -104,7 +104,7 @@ const ENDED_AT_FINDING: &str = "the search ended at a finding";
 
 impl SubjectResult {
     /// All rows of this result, with those of the kept cases of its report.
-    pub fn covers(&self, kept: &[KeptResult]) -> Vec<Row> {
+    pub fn covers(&self, kept: &[KeptResult]) -> Vec<CoverageRow> {
         // Only a program can have internal faults.
         let is_possible = |aspect: &Aspect| {
             self.program.is_some() || !matches!(aspect, Aspect::Fault(fault) if fault.is_internal())
@@ -120,7 +120,7 @@ impl SubjectResult {
     }
 
     /// The rows that weaken its verdict, unless it has a finding. Kept cases have lines of their own.
-    pub fn omissions(&self) -> Vec<Row> {
+    pub fn omissions(&self) -> Vec<CoverageRow> {
         let mut rows = if self.proof.is_some() {
             self.basis.other_dialects.clone()
         } else {
@@ -131,7 +131,7 @@ impl SubjectResult {
     }
 
     /// The row of an aspect.
-    pub(super) fn row_of(&self, aspect: Aspect) -> Row {
+    pub(super) fn row_of(&self, aspect: Aspect) -> CoverageRow {
         let name = aspect.name();
         if self
             .proof
@@ -184,7 +184,7 @@ impl SubjectResult {
     }
 
     /// The row of an aspect that the runs were to exercise, but did not.
-    fn idle_row(&self, aspect: Aspect) -> Row {
+    fn idle_row(&self, aspect: Aspect) -> CoverageRow {
         let name = aspect.name();
         let coverage = self.coverage();
         let is_silent = coverage.has_no_peer_traffic();
@@ -239,7 +239,7 @@ impl SubjectResult {
     }
 
     /// The rows of the patterns for logs.
-    pub(super) fn log_rows(&self) -> impl Iterator<Item = Row> {
+    pub(super) fn log_rows(&self) -> impl Iterator<Item = CoverageRow> {
         let violated = self.proof.as_ref().and_then(Proof::log_violation);
         self.basis.log_patterns.iter().map(move |counted| {
             let PatternCount {
@@ -268,7 +268,7 @@ impl SubjectResult {
     }
 
     /// The rows of its own dialect, and of those that have no result.
-    fn dialect_rows(&self) -> impl Iterator<Item = Row> {
+    fn dialect_rows(&self) -> impl Iterator<Item = CoverageRow> {
         let own = self.program.as_ref().map(|program| {
             let name = format!("dialect {}", program.dialect);
             match (&self.proof, self.tally.writes.ok) {
@@ -294,7 +294,7 @@ fn has_aspect(proof: &Proof, aspect: Aspect) -> bool {
     }
 }
 
-fn row_of_case(case: &KeptResult) -> Row {
+fn row_of_case(case: &KeptResult) -> CoverageRow {
     let state = match case.state {
         KeptState::Passed => RowState::Passed,
         KeptState::Violated | KeptState::Failed | KeptState::Fixed => RowState::Failed,
@@ -305,7 +305,7 @@ fn row_of_case(case: &KeptResult) -> Row {
 }
 
 /// Rows as pairs of a label and a text. Those with the same state and reason share one, whose flag then adds all their faults.
-pub fn grouped(rows: &[Row]) -> Vec<(&'static str, String)> {
+pub fn grouped(rows: &[CoverageRow]) -> Vec<(&'static str, String)> {
     let mut groups: Vec<(_, Vec<&str>)> = Vec::new();
     for row in rows {
         let before_flag = row.detail.strip_suffix(&format!("+{}", row.name));

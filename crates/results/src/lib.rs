@@ -1,7 +1,7 @@
 //! What searches and commands return, and the exit codes that follow from it.
 //!
 //! A search returns a [`Report`], which has a [`SubjectResult`] for each store or program. That result has the verdict, and a
-//! [`Row`] for all that the verdict covers or leaves out. The other commands have a module each. The formats in
+//! [`CoverageRow`] for all that the verdict covers or leaves out. The other commands have a module each. The formats in
 //! `sibcheck-reports` render these values.
 //!
 //! This crate is internal: users depend on `sibcheck`.
@@ -36,7 +36,7 @@ mod subject;
 mod verify;
 
 pub use basis::{Basis, Condition, NO_VIRTUAL_TIME, Setting};
-pub use covers::{Aspect, Row, RowState, grouped};
+pub use covers::{Aspect, CoverageRow, RowState, grouped};
 pub use program::ProgramFigures;
 pub use proof::Proof;
 pub use search::Report;

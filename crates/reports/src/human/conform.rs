@@ -6,7 +6,7 @@ use anstyle::{AnsiColor, Style};
 use serde_json::Value as Json;
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::Outcome;
-use sibcheck_results::conform::{CaseResult, ConformCase, DemandRun, Report};
+use sibcheck_results::conform::{CaseResult, ConformCase, ConformResult, DemandRun};
 use sibcheck_simulator::protocol::{Compared, Difference};
 
 use crate::phrases;
@@ -16,7 +16,7 @@ use super::{
     text::{color, count, indented, wrapped as filled},
 };
 
-pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> fmt::Result {
+pub(super) fn write_conform(out: &mut String, report: &ConformResult, width: usize) -> fmt::Result {
     if let Some(dialect) = &report.dialect {
         writeln!(out, "dialect {}", Outside(dialect))?;
     }

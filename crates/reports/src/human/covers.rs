@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_results::{Row, RowState, SubjectResult, grouped};
+use sibcheck_results::{CoverageRow, RowState, SubjectResult, grouped};
 
 use super::text::{count, wrapped};
 
@@ -16,7 +16,7 @@ fn write_line(out: &mut String, label: &str, text: &str, width: usize) -> fmt::R
 }
 
 /// The rows in the long report on a result. Unless it is `verbose`, these are what its other lines do not say.
-pub(super) fn rows_to_show(result: &SubjectResult, verbose: bool) -> Vec<Row> {
+pub(super) fn rows_to_show(result: &SubjectResult, verbose: bool) -> Vec<CoverageRow> {
     if verbose {
         return result.covers(&[]);
     }
@@ -30,7 +30,7 @@ pub(super) fn rows_to_show(result: &SubjectResult, verbose: bool) -> Vec<Row> {
 }
 
 /// Writes rows with their details.
-pub(super) fn write_rows(out: &mut String, rows: &[Row], width: usize) -> fmt::Result {
+pub(super) fn write_rows(out: &mut String, rows: &[CoverageRow], width: usize) -> fmt::Result {
     grouped(rows)
         .iter()
         .try_for_each(|(label, text)| write_line(out, label, text, width))
@@ -57,7 +57,7 @@ pub(super) fn write_left_out(
     width: usize,
 ) -> fmt::Result {
     let rows = result.covers(&[]);
-    let is_left_out = |row: &&Row| row.state == RowState::NotRequested;
+    let is_left_out = |row: &&CoverageRow| row.state == RowState::NotRequested;
     let names: Vec<_> = rows
         .iter()
         .filter(is_left_out)

@@ -6,7 +6,7 @@ use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::Outcome;
 use sibcheck_results::{
     ReplayResult,
-    cases::{CaseFile, Kind},
+    cases::{CaseFile, CaseKind},
     exit::Exit,
 };
 
@@ -90,10 +90,10 @@ pub(super) fn write_replay(
         .filter(|(_, result)| result.as_expected)
         .count();
     let has_recorded_failure = cases.iter().any(|(case, result)| {
-        case.kind == Kind::History
+        case.kind == CaseKind::History
             && result.expected.is_none()
             && result.outcome == Outcome::Violated
-    }) && cases.iter().any(|(case, _)| case.kind == Kind::Plan);
+    }) && cases.iter().any(|(case, _)| case.kind == CaseKind::Plan);
     let failures = replayed.unreadable.iter();
     let failed = failures
         .filter(|(_, failure)| failure.exit == Exit::Node)

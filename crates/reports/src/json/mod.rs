@@ -477,7 +477,7 @@ fn finding(proof: &Proof, basis: &Basis) -> objects::FindingRecord {
     }
 }
 
-fn conform(report: &conform::Report) -> Json {
+fn conform(report: &conform::ConformResult) -> Json {
     json!(objects::ConformReport {
         schema_version: SCHEMA_VERSION,
         exit_code: report.exit().code(),

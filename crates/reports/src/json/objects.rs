@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 use sibcheck_engine::{KeptResult, Work};
 use sibcheck_libraries::{Event, Statistics};
-use sibcheck_results::{Condition, JobRecord, Row};
+use sibcheck_results::{Condition, CoverageRow, JobRecord};
 
 /// The report of `check`, `fuzz` and `test`.
 #[derive(Serialize)]
@@ -76,7 +76,7 @@ pub(crate) struct StoreRecord {
     /// What limits the verdict, a sentence each.
     pub(crate) caveats: Vec<String>,
     /// A row for replication, each kind of fault, recovery, each dialect and each kept case.
-    pub(crate) covers: Vec<Row>,
+    pub(crate) covers: Vec<CoverageRow>,
     /// How often each invariant was tested.
     pub(crate) exercised: BTreeMap<&'static str, u64>,
     /// How often each situation arose.

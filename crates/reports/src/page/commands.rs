@@ -233,7 +233,7 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
     }
 }
 
-fn of_conformance(report: &conform::Report) -> Section {
+fn of_conformance(report: &conform::ConformResult) -> Section {
     let met = |result: &CaseResult| if result.is_met() { "met" } else { "NOT MET" };
     let all = report.cases.iter().all(|case| case.result.is_met());
     Section {

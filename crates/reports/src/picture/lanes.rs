@@ -11,13 +11,13 @@ use sibcheck_checkers::{
     history::{FaultKind, Name, Party},
 };
 
-use super::{Lane, faults::DrawnFault, steps::Steps, trace::Message};
+use super::{Lane, faults::DrawnFault, steps::Steps, trace::TraceMessage};
 
 pub(super) fn of(
     checked: &dyn AnyJudged,
     steps: &Steps,
     faults: &[DrawnFault<'_>],
-    messages: &[&Message],
+    messages: &[&TraceMessage],
 ) -> Vec<Lane> {
     // The first node that each client asked, in the order in which the clients began.
     let mut clients: Vec<(u32, u32)> = Vec::new();

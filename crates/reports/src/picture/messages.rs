@@ -19,7 +19,7 @@ use super::{
     Scope,
     states::Changes,
     steps::Steps,
-    trace::{Fate, Message, Trace, is_handshake},
+    trace::{Fate, Trace, TraceMessage, is_handshake},
     ways::Propagation,
 };
 use crate::words::shortened;
@@ -45,7 +45,10 @@ pub struct Arrow {
 const MAX_CONTENT_LENGTH: usize = 400;
 
 impl Arrow {
-    pub(super) fn of(message: &Message, place: &impl Fn(Party) -> Option<usize>) -> Option<Self> {
+    pub(super) fn of(
+        message: &TraceMessage,
+        place: &impl Fn(Party) -> Option<usize>,
+    ) -> Option<Self> {
         let content = match &message.content {
             Json::Null => String::new(),
             Json::String(text) => text.clone(),
@@ -86,9 +89,9 @@ pub(super) fn of<'t>(
     trace: &'t Trace,
     (steps, states): (&Steps, &Changes),
     ((begin, end), scope): ((TimeNs, TimeNs), Scope),
-) -> Vec<(&'t Message, String)> {
+) -> Vec<(&'t TraceMessage, String)> {
     let all = trace.messages.iter().enumerate();
-    let all: Vec<(usize, &Message)> = all
+    let all: Vec<(usize, &TraceMessage)> = all
         .filter(|(_, message)| {
             message.sent <= end && message.ended.unwrap_or(message.sent) >= begin
         })
@@ -171,7 +174,7 @@ pub(super) fn of<'t>(
 }
 
 /// Whether a message is part of a handshake, and was not lost.
-fn is_routine(message: &Message) -> bool {
+fn is_routine(message: &TraceMessage) -> bool {
     is_handshake(&message.content) && (message.fate.arrives() || message.fate == Fate::InFlight)
 }
 
@@ -194,7 +197,7 @@ fn without_ids(content: &Json) -> Json {
 fn of_steps(
     checked: &dyn AnyJudged,
     steps: &Steps,
-    all: &[(usize, &Message)],
+    all: &[(usize, &TraceMessage)],
 ) -> BTreeMap<usize, String> {
     let mut found = BTreeMap::new();
     for op in &steps.drawn {
@@ -202,7 +205,7 @@ fn of_steps(
         let client = Party::Client(operation.client);
         let begun = operation.invoked;
         let ended = operation.completed.unwrap_or(TimeNs::MAX);
-        let mut last_request: Option<&Message> = None;
+        let mut last_request: Option<&TraceMessage> = None;
         for &(at, message) in all {
             // A client may send its next request at the moment of a response.
             let arrived = message.ended.unwrap_or(message.sent);
@@ -231,14 +234,14 @@ fn of_steps(
 
 /// The chains of messages of which each was sent at the moment when the one before arrived, and that end in a response.
 fn triggers<'t>(
-    responses: impl Iterator<Item = &'t Message>,
-    between: &[(usize, &'t Message)],
+    responses: impl Iterator<Item = &'t TraceMessage>,
+    between: &[(usize, &'t TraceMessage)],
 ) -> BTreeSet<usize> {
     let arrived = between.iter().filter(|(_, message)| message.fate.arrives());
     let arrivals: BTreeMap<_, _> = arrived
         .map(|&(at, message)| ((message.ended, number(message.to)), (at, message)))
         .collect();
-    let trigger = |message: &Message| {
+    let trigger = |message: &TraceMessage| {
         arrivals
             .get(&(Some(message.sent), number(message.from)))
             .copied()
@@ -253,7 +256,7 @@ fn triggers<'t>(
 fn causal_past(
     checked: &dyn AnyJudged,
     steps: &Steps,
-    between: &[(usize, &Message)],
+    between: &[(usize, &TraceMessage)],
 ) -> BTreeSet<usize> {
     // Up to which time each node's events belong to that past.
     let mut horizon: BTreeMap<u32, TimeNs> = BTreeMap::new();

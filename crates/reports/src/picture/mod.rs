@@ -25,7 +25,7 @@ pub use faults::{Span, SpanKind};
 pub use messages::Arrow;
 pub use states::States;
 pub(crate) use trace::is_handshake;
-pub use trace::{Fate, Message, Trace};
+pub use trace::{Fate, Trace, TraceMessage};
 pub use versions::{Disagreement, Replacement, StoredVersion, Versions};
 pub use ways::{Hop, Way};
 
@@ -154,7 +154,7 @@ impl Picture {
         let span = (begins.fold(steps.span.0, TimeNs::min), steps.span.1);
         let states = states.during(checked, &steps, span, scope.messages() * 3 / 2);
         let labelled = messages::of(checked, trace, (&steps, &states), (span, scope));
-        let messages: Vec<&Message> = labelled.iter().map(|(message, _)| *message).collect();
+        let messages: Vec<&TraceMessage> = labelled.iter().map(|(message, _)| *message).collect();
         let lanes = lanes::of(checked, &steps, &faults, &messages);
         let place = |party: Party| lanes.iter().position(|lane| lane.party == party);
         let arrows = labelled
@@ -165,7 +165,7 @@ impl Picture {
             .into_iter()
             .filter_map(|((at, node), lines)| Some((place(Party::Node(node))?, at, lines)));
         let is_counted =
-            |message: &&Message| message.is_between_nodes() && message.fate != Fate::Again;
+            |message: &&TraceMessage| message.is_between_nodes() && message.fate != Fate::Again;
         let all = trace.messages.iter().filter(is_counted).count();
         Self {
             labels,

@@ -54,7 +54,7 @@ impl Fate {
 
 /// A message, and what became of it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Message {
+pub struct TraceMessage {
     /// The sender.
     pub from: Party,
     /// The intended receiver.
@@ -72,7 +72,7 @@ pub struct Message {
     pub(super) kind: String,
 }
 
-impl Message {
+impl TraceMessage {
     /// Whether one node sent it to another.
     pub fn is_between_nodes(&self) -> bool {
         let nodes = matches!((self.from, self.to), (Party::Node(_), Party::Node(_)));
@@ -94,7 +94,7 @@ pub(crate) fn is_handshake(body: &Json) -> bool {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trace {
     /// All messages, in the order in which they were sent.
-    pub messages: Vec<Message>,
+    pub messages: Vec<TraceMessage>,
 }
 
 /// A line of the trace. Lines about nodes have other fields, and are left out.
@@ -163,7 +163,7 @@ impl Trace {
                 | FaultKind::Corruption(_)
                 | FaultKind::Action(_) => continue,
             };
-            messages.extend(fault.first.iter().map(|message| Message {
+            messages.extend(fault.first.iter().map(|message| TraceMessage {
                 from: message.from,
                 to: message.to,
                 sent: message.at,
@@ -201,7 +201,7 @@ impl<'j> Parties<'j> {
 
 #[derive(Default)]
 struct TraceReader {
-    messages: Vec<Message>,
+    messages: Vec<TraceMessage>,
     /// The positions of messages by their link and number.
     numbered: BTreeMap<(PartyKey, PartyKey, u32), usize>,
     /// Of messages without a number, those that are still on their way, by their link.
@@ -231,7 +231,7 @@ impl TraceReader {
             _ => return,
         };
         let content = content(line.message);
-        let message = Message {
+        let message = TraceMessage {
             kind: line
                 .kind
                 .or_else(|| content["type"].as_str().map(str::to_owned))
@@ -265,7 +265,7 @@ impl TraceReader {
             earlier.fate = fate;
         } else {
             let sent = earlier.sent;
-            self.messages.push(Message {
+            self.messages.push(TraceMessage {
                 sent,
                 ended: Some(line.ns),
                 ..message
@@ -274,7 +274,7 @@ impl TraceReader {
     }
 
     /// The position of the message that arrives or is lost on its way.
-    fn sent(&mut self, link: (PartyKey, PartyKey), arriving: &Message) -> Option<usize> {
+    fn sent(&mut self, link: (PartyKey, PartyKey), arriving: &TraceMessage) -> Option<usize> {
         if let Some(number) = arriving.number {
             return self.numbered.get(&(link.0, link.1, number)).copied();
         }

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
     shown,
 };
 
-use super::trace::{Fate, Message, Trace};
+use super::trace::{Fate, Trace, TraceMessage};
 
 /// The nodes that could know of something, each with when it first could, and by which message.
 pub(super) struct Propagation(BTreeMap<u32, (TimeNs, Option<usize>)>);
@@ -21,9 +21,9 @@ impl Propagation {
         trace: &Trace,
         node: u32,
         at: TimeNs,
-        carries: impl Fn(&Message) -> bool,
+        carries: impl Fn(&TraceMessage) -> bool,
     ) -> Self {
-        let arrived = |(at, message): (usize, &Message)| {
+        let arrived = |(at, message): (usize, &TraceMessage)| {
             let arrives = message.fate.arrives() && message.is_between_nodes();
             arrives.then_some((message.ended?, at))
         };
@@ -105,8 +105,8 @@ impl Way {
         let write = *evidence.iter().find(is_write)?;
         let operation = checked.operation(write);
         let value = history.operations[write.at()].action.asked.to_json();
-        let carries = |message: &Message| has(&message.content, &value);
-        let shows = |message: &Message| message.is_between_nodes() && carries(message);
+        let carries = |message: &TraceMessage| has(&message.content, &value);
+        let shows = |message: &TraceMessage| message.is_between_nodes() && carries(message);
         if !trace.messages.iter().any(shows) {
             return None;
         }
