@@ -81,7 +81,7 @@ impl FindingHandler<'_> {
             original: first.plan.operations(),
             seed: first.seed,
             command: first.command.clone(),
-            judged: observed.judged,
+            run: observed.judged,
             trace: observed.trace,
             breach: observed.breach,
             shrunk: Shrunk {

@@ -452,7 +452,7 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
     )?;
     let exit = print_report(&report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report
-        .checked
+        .subjects
         .first()
         .filter(|checked| checked.proof.is_none() && !checked.tally.outcomes.is_empty())
         && arguments.format.is_text_on_stdout()

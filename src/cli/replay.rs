@@ -376,7 +376,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
         .iter()
         .any(|worker| worker.has_passed_under_other_rules);
     replayed.has_fallen_back = has_fallen_back();
-    let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
+    let is_empty = replayed.cases.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.
     if is_empty && arguments.shard == Shard::WHOLE {
         return Err(Failure {
@@ -430,7 +430,7 @@ fn check_all(
                 replayed
                     .scripts
                     .extend(finding.map(|finding| (saved.path.clone(), finding)));
-                replayed.judged.push((saved.into(), verdict));
+                replayed.cases.push((saved.into(), verdict));
             }
             Some((Err(failure), _)) => replayed.unreadable.push((saved.path, failure)),
             None => unfinished.push(saved.path),

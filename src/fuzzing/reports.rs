@@ -182,14 +182,14 @@ fn report(history: &History) {
 
 /// Checks that the reports in all formats are harmless, and that the JSON report loses nothing.
 fn check_reports(verification: Judgement) {
-    let report = json_report::judgement(&verification);
+    let report = json_report::verification(&verification);
     let text = json_report::line(&report);
     let again = serde_json::from_str::<Json>(&text).ok();
     assert!(again.as_ref() == Some(&report), "{text} is not {report}");
     let verified = VerifyResult {
         file: "bytes of a fuzzer".into(),
         alone: true,
-        judgement: Ok(verification),
+        verification: Ok(verification),
     };
     let page = Page {
         width: 60,

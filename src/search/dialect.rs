@@ -160,7 +160,7 @@ impl<'a> DialectSearch<'a> {
             self.take_results();
         }
         results.report.kept.append(&mut self.engine.kept);
-        results.report.checked.append(&mut self.results);
+        results.report.subjects.append(&mut self.results);
         results.repeats.extend(self.repeat);
     }
 }

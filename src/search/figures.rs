@@ -216,7 +216,7 @@ pub(super) fn add_figures(
         clock_refused: details.clock_refused.clone(),
         leaks: subject.leaks(),
         real_time_because: subject.real_time_because(),
-        rungs: campaign.levels.clone(),
+        levels: campaign.levels.clone(),
         nodes_because,
         messages: subject.delivered(),
         sent: subject.sent(),

@@ -115,7 +115,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
         if has_result(&engine) {
             let job = self.context.job;
             for mut checked in take_results(&mut engine, |_, _| {}) {
-                checked.asked = self.requested_faults.to_vec();
+                checked.requested_faults = self.requested_faults.to_vec();
                 checked.basis.excluded.clone_from(&self.excluded);
                 checked.basis.declares_recovery = self.declares_recovery;
                 if checked.store.is_none() {
@@ -129,7 +129,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
                     // Shards are merged by their bounds.
                     checked.shape = self.shape.clone();
                 }
-                results.report.checked.push(checked);
+                results.report.subjects.push(checked);
             }
             results.repeats.push(Job {
                 runs: engine.target.search.runs_to_repeat(),

@@ -177,7 +177,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             saved_first: None,
             program: None,
             proof: None,
-            asked: Vec::new(),
+            requested_faults: Vec::new(),
             limits: self.context.job.limits.unwrap_or_default(),
             basis: Basis {
                 inferred_faults: if self.context.job.has_optional_faults {
@@ -406,7 +406,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         self.refuted.extend(guesses);
         if guesses.is_empty() {
             identity.causes = kept::identity(&first.observed).causes;
-            identity.causes.extend(kept::anomalies(&*proof.judged.told));
+            identity.causes.extend(kept::anomalies(&*proof.run.told));
             self.has_node_failure |= first
                 .observed
                 .breach

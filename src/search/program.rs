@@ -257,7 +257,7 @@ impl<'a> ProgramSearch<'a> {
         let were_selected =
             |named: &NamedDialect| self.dialects.is_empty() || self.dialects.contains(named);
         list_other_dialects(
-            &mut own.report.checked,
+            &mut own.report.subjects,
             &self.probes,
             &self.begun,
             were_selected,
@@ -271,7 +271,7 @@ impl<'a> ProgramSearch<'a> {
         }
         let has_finding = own
             .report
-            .checked
+            .subjects
             .iter()
             .any(|checked| checked.proof.is_some());
         if !has_finding && !job.policy().has_own_cases && job.shard.number() == 1 {
@@ -282,7 +282,7 @@ impl<'a> ProgramSearch<'a> {
             );
             own.report.kept.extend(others);
         }
-        results.report.checked.append(&mut own.report.checked);
+        results.report.subjects.append(&mut own.report.subjects);
         results.report.kept.append(&mut own.report.kept);
         results.repeats.append(&mut own.repeats);
     }
@@ -346,7 +346,7 @@ impl SubjectSearch for ProgramSearch<'_> {
 fn report_those_with_time(targets: Vec<DialectSearch<'_>>, results: &mut Results) {
     let mut unfinished = Vec::new();
     for target in targets {
-        let earlier = results.report.checked.len();
+        let earlier = results.report.subjects.len();
         let is_covered = target.progress().is_covered;
         target.report(results);
         if !is_covered {
@@ -355,15 +355,15 @@ fn report_those_with_time(targets: Vec<DialectSearch<'_>>, results: &mut Results
                     && checked.outcome() == Outcome::Unknown
                     && checked.tally.shortfalls.is_empty()
             };
-            unfinished.extend(results.report.checked.extract_if(earlier.., is_open));
+            unfinished.extend(results.report.subjects.extract_if(earlier.., is_open));
         }
     }
     let mut figures = results
         .report
-        .checked
+        .subjects
         .iter()
         .flat_map(|checked| &checked.program);
     if !figures.any(|figures| figures.dialect.has_shared_state()) {
-        results.report.checked.append(&mut unfinished);
+        results.report.subjects.append(&mut unfinished);
     }
 }

@@ -83,7 +83,10 @@ pub(super) fn list_other_cases(
         .any(|subject| matches!(subject, AnySubject::Store(..)));
     if has_stores
         && job.shard.number() == 1
-        && report.checked.iter().all(|checked| checked.proof.is_none())
+        && report
+            .subjects
+            .iter()
+            .all(|checked| checked.proof.is_none())
     {
         let cases = cases_in(PLANS_FOLDER.as_ref(), job)?;
         report

@@ -85,7 +85,7 @@ impl Check {
             return Err(Problem::new(Outcome::Unknown, list(&report.kept)));
         }
         let checked = report
-            .checked
+            .subjects
             .pop()
             .ok_or_else(|| Problem::unknown("there was no run"))?;
         if let Some(why) = checked

@@ -389,7 +389,7 @@ fn a_cycle_of_steps_is_marked_as_one() {
     let relations: Vec<_> = picture
         .relations
         .iter()
-        .map(|relation| (relation.told(), relation.in_cycle))
+        .map(|relation| (relation.describe(), relation.in_cycle))
         .collect();
     let expected = [
         "step 1 read what step 2 wrote",
@@ -406,7 +406,7 @@ fn versions_show_where_clocks_and_contexts_disagree() {
     let (run, _) = traced("server-id-clock-two-blind-writers-through-one-node.json");
     let versions = Versions::of(&*run.told, 0).unwrap();
     let found = versions.disagreement.unwrap();
-    assert_eq!(found.versions.len(), 2, "{}", found.told);
+    assert_eq!(found.versions.len(), 2, "{}", found.explanation);
     let between = |pair: &&Replacement| {
         found.versions.contains(&pair.old) && found.versions.contains(&pair.by)
     };

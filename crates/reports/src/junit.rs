@@ -52,7 +52,7 @@ impl Writer for JunitReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         match content {
             ReportContent::Check(report) => {
-                let suites = report.checked.iter().map(|result| check(result, report));
+                let suites = report.subjects.iter().map(|result| check(result, report));
                 self.suites.extend(suites);
                 self.suites.extend(
                     report
@@ -256,7 +256,7 @@ fn check(result: &SubjectResult, report: &Report) -> TestSuite {
         ));
         return suite;
     }
-    let found = proof.map(|proof| proof.judged.told.violations());
+    let found = proof.map(|proof| proof.run.told.violations());
     suite.add_test_cases(invariants(
         result.promise(),
         result.tested(),
@@ -313,7 +313,7 @@ fn shortcomings(result: &SubjectResult) -> Vec<TestCase> {
 
 fn verify(verified: &VerifyResult) -> TestSuite {
     let mut suite = TestSuite::new(path(&verified.file).to_string());
-    match &verified.judgement {
+    match &verified.verification {
         Ok(verification) => add_verification(&mut suite, verification),
         Err(failure) => {
             suite.add_test_case(failed("readable", failure));
@@ -452,7 +452,7 @@ fn replay(replayed: &ReplayResult) -> TestSuite {
             .iter()
             .map(|caveat| property("caveat", caveat)),
     );
-    for (case, result) in &replayed.judged {
+    for (case, result) in &replayed.cases {
         let name = path(&case.path).to_string();
         let expected = result.expected.as_ref();
         let expected = expected.map_or_else(String::new, |what| format!("; expected: {what}"));

@@ -12,7 +12,7 @@ pub(super) fn of_check(report: &Report) -> Json {
             "tally": result.tally,
             "elapsed": result.elapsed,
             "program": result.program,
-            "asked": result.asked,
+            "asked": result.requested_faults,
             "basis": result.basis,
             "limits": result.limits,
             "exit": result.exit().code(),
@@ -23,7 +23,7 @@ pub(super) fn of_check(report: &Report) -> Json {
         "shard": report.shard.to_string(),
         "exit": report.exit().code(),
         "command": report.command.replace(&flag, ""),
-        "checked": report.checked.iter().map(counted).collect::<Vec<_>>(),
+        "checked": report.subjects.iter().map(counted).collect::<Vec<_>>(),
     })
 }
 

@@ -45,7 +45,7 @@ pub(super) fn longer_search(report: &Report) -> Option<&'static str> {
     let line = "to search for longer: raise --for, as in --for 10m, or use fuzz";
     (report.exit() == Exit::Holds
         && report
-            .checked
+            .subjects
             .iter()
             .any(|result| result.basis.was_ended_by_time))
     .then_some(line)
@@ -57,7 +57,7 @@ pub(super) fn name_of(report: &Report, result: &SubjectResult) -> String {
         return result.subject();
     };
     let command_line = Outside(&program.command_line);
-    match report.checked.len() {
+    match report.subjects.len() {
         1 => command_line.to_string(),
         _ => format!("{command_line} (dialect {})", Outside(&program.dialect)),
     }
@@ -93,7 +93,7 @@ pub(super) fn slow_links(proof: &Proof) -> Option<String> {
         .map(|link| link.latency)
         .chain([network.node_latency]);
     let longest = Duration::from_nanos(latencies.map(|latency| latency.longest().0).max()?);
-    (longest >= SLOW && proof.judged.run.traffic.between > 0)
+    (longest >= SLOW && proof.run.run.traffic.between > 0)
         .then(|| format!("messages between nodes had latencies of up to {longest:.1?} in this run"))
 }
 

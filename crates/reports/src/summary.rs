@@ -61,7 +61,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
     match content {
         ReportContent::Check(report) => {
             let mut items: Vec<Item> = report
-                .checked
+                .subjects
                 .iter()
                 .map(|result| check(result, report))
                 .collect();
@@ -155,8 +155,8 @@ pub(super) fn check(result: &SubjectResult, report: &Report) -> Item {
     let refused = program.and_then(|program| program.refused.clone());
     let breach = proof.and_then(|proof| proof.breach.as_ref());
     let (mut end, mut line, mut details) = match (proof, breach, refused) {
-        (Some(proof), _, _) if proof.judged.violates(None) => {
-            let checked = &*proof.judged.told;
+        (Some(proof), _, _) if proof.run.violates(None) => {
+            let checked = &*proof.run.told;
             let line = headline(checked).unwrap_or_default();
             let text = verdict(checked);
             (ItemOutcome::Checked(Outcome::Violated), line, text)
@@ -267,7 +267,7 @@ pub(super) fn library(result: &LibraryResult, report: &Report) -> Vec<Item> {
 
 fn verify(verified: &VerifyResult) -> Item {
     let name = path(&verified.file).to_string();
-    let verification = match &verified.judgement {
+    let verification = match &verified.verification {
         Ok(verification) => verification,
         Err(failure) => {
             return Item {
@@ -330,7 +330,7 @@ fn by_claim<A: Object>(verdicts: &ByClaim<A>) -> (String, String) {
 /// An item for each case that is not as expected, and one for all others.
 fn replay(replayed: &ReplayResult) -> Vec<Item> {
     let (kept, broken): (Vec<_>, Vec<_>) = replayed
-        .judged
+        .cases
         .iter()
         .partition(|(_, result)| result.as_expected);
     let of_case = broken.into_iter().map(|(case, result)| {

@@ -107,7 +107,7 @@ pub fn weaknesses(result: &SubjectResult) -> Vec<String> {
 /// How many levels have few runs on purpose.
 fn lower_levels(result: &SubjectResult, program: &ProgramFigures) -> usize {
     match result.shape.recovery {
-        Some(_) => program.rungs.len().saturating_sub(1),
+        Some(_) => program.levels.len().saturating_sub(1),
         None => 0,
     }
 }
@@ -126,7 +126,7 @@ fn few_runs(result: &SubjectResult) -> Option<String> {
         }
         Some(program) => {
             // A level has all faults of those below it.
-            let levels = program.rungs.iter().skip(lower_levels(result, program));
+            let levels = program.levels.iter().skip(lower_levels(result, program));
             let levels = levels.rev().take_while(|level| level.held < enough);
             let fewest = levels
                 .filter(|level| few(level.held))

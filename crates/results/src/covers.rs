@@ -210,7 +210,7 @@ impl SubjectResult {
                 (RowState::DoesNotApply, no_messages.to_owned())
             }
             Aspect::Fault(FaultName::Clock)
-                if self.program.is_none() && !self.asked.contains(&FaultName::Clock) =>
+                if self.program.is_none() && !self.requested_faults.contains(&FaultName::Clock) =>
             {
                 (RowState::DoesNotApply, had_no_effect(&[FaultName::Clock]))
             }

@@ -78,7 +78,7 @@ impl SubjectCounts {
             saved_first: None,
             program: first.program.clone(),
             proof: None,
-            asked: first.requested_faults.clone(),
+            requested_faults: first.requested_faults.clone(),
             limits: first.limits,
             basis: shards[first_finding.unwrap_or(0)].basis.clone(),
         };

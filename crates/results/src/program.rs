@@ -33,7 +33,8 @@ pub struct ProgramFigures {
     /// Why this number of nodes was chosen, if none was given.
     pub nodes_because: Option<String>,
     /// The fault levels, with their results.
-    pub rungs: Vec<FaultLevel>,
+    #[serde(rename = "rungs")]
+    pub levels: Vec<FaultLevel>,
     /// The number of messages that were delivered to it.
     pub messages: u64,
     /// How many messages of each type its nodes have sent to each other.
@@ -75,7 +76,7 @@ pub struct ToleratedDeviation {
 impl ProgramFigures {
     /// Adds the figures of a later part; only how many runs it was to have, if they do not count.
     pub(super) fn add(&mut self, other: &Self, counts: bool) {
-        for (level, more) in self.rungs.iter_mut().zip(&other.rungs) {
+        for (level, more) in self.levels.iter_mut().zip(&other.levels) {
             level.planned += more.planned;
             if counts {
                 level.add(more.clone());

@@ -17,7 +17,7 @@ use crate::{
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ReplayResult {
     /// The cases that were checked.
-    pub judged: Vec<(CaseFile, CaseVerdict)>,
+    pub cases: Vec<(CaseFile, CaseVerdict)>,
     /// The cases that could not be checked, and why.
     pub unreadable: Vec<(PathBuf, Failure)>,
     /// The evidence for the cases that are scripts for a library.
@@ -66,7 +66,7 @@ impl ReplayResult {
 
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
-        let verdicts = self.judged.iter().map(|(_, result)| {
+        let verdicts = self.cases.iter().map(|(_, result)| {
             if result.as_expected {
                 Exit::Holds
             } else if result.expected.is_none() {

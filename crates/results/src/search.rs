@@ -22,7 +22,7 @@ pub struct Report {
     /// How many threads there were.
     pub threads: usize,
     /// The results for each store and program.
-    pub checked: Vec<SubjectResult>,
+    pub subjects: Vec<SubjectResult>,
     /// The results for each library.
     #[cfg(feature = "command-line")]
     pub libraries: Vec<LibraryResult>,
@@ -40,7 +40,7 @@ impl Report {
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
         let interrupted = self.interrupted.map(Exit::Interrupted);
-        let results = self.checked.iter().map(SubjectResult::exit);
+        let results = self.subjects.iter().map(SubjectResult::exit);
         #[cfg(feature = "command-line")]
         let results = results.chain(self.libraries.iter().map(LibraryResult::exit));
         results

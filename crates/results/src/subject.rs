@@ -36,7 +36,7 @@ pub struct SubjectResult {
     /// The first violation.
     pub proof: Option<Proof>,
     /// The faults that the command line names.
-    pub asked: Vec<FaultName>,
+    pub requested_faults: Vec<FaultName>,
     /// What the program may cost.
     pub limits: Limits,
     /// What the result rests on.
@@ -151,9 +151,9 @@ impl SubjectResult {
             levels: self
                 .program
                 .as_ref()
-                .map_or(&self.basis.levels, |program| &program.rungs),
+                .map_or(&self.basis.levels, |program| &program.levels),
             faults: if finished && self.program.is_none() {
-                &self.asked
+                &self.requested_faults
             } else {
                 &[]
             },

@@ -14,5 +14,5 @@ pub struct VerifyResult {
     /// Whether this is the only file.
     pub alone: bool,
     /// The verdict, or why there is none.
-    pub judgement: Result<Judgement, Failure>,
+    pub verification: Result<Judgement, Failure>,
 }

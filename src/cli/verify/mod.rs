@@ -80,11 +80,11 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
         let verified = VerifyResult {
             file: file.clone(),
             alone: count == 1,
-            judgement: verify_path(options.clone(), file),
+            verification: verify_path(options.clone(), file),
         };
         reporter.add(ReportContent::Verify(&verified))?;
-        exit = exit.and(exit_for(&verified.judgement));
-        match verified.judgement {
+        exit = exit.and(exit_for(&verified.verification));
+        match verified.verification {
             Ok(verification) => {
                 if let Some(error) = verification.source.and_then(|source| source.fault) {
                     let name = name_of(file, &options);

@@ -134,7 +134,7 @@ fn assert_reported(found: Found, source: Option<Source>, whose: &str) {
     let verified = VerifyResult {
         file: whose.into(),
         alone: false,
-        judgement: Ok(Judgement { found, source }),
+        verification: Ok(Judgement { found, source }),
     };
     for format in FORMATS {
         // Only text for people is wrapped.

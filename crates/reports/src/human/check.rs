@@ -45,7 +45,7 @@ pub(super) fn write_check(
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     writeln!(out, "seed {}", report.seed)?;
-    let programs = report.checked.iter().flat_map(|result| &result.program);
+    let programs = report.subjects.iter().flat_map(|result| &result.program);
     let mut dialects: Vec<&str> = programs.map(|program| program.dialect.name()).collect();
     dialects.dedup();
     if dialects.len() > 1 {
@@ -55,7 +55,7 @@ pub(super) fn write_check(
     if verbose {
         write_work(out, &report.work)?;
     }
-    let mut results: Vec<&SubjectResult> = report.checked.iter().collect();
+    let mut results: Vec<&SubjectResult> = report.subjects.iter().collect();
     results.order_by_key(|result| result.proof.is_some() || result.failed());
     // A saved proof has a command of its own that runs it again.
     let mut proved = results.iter().filter_map(|result| result.proof.as_ref());
@@ -80,7 +80,7 @@ pub(super) fn write_check(
 pub(super) fn write_interruption(out: &mut String, report: &Report) -> fmt::Result {
     let has_it_in_headline = |result: &SubjectResult| result.interrupted_after(report).is_some();
     match report.interrupted {
-        Some(signal) if !report.checked.iter().any(has_it_in_headline) => writeln!(
+        Some(signal) if !report.subjects.iter().any(has_it_in_headline) => writeln!(
             out,
             "\ninterrupted by {}: the check is incomplete",
             signal.name()
@@ -137,7 +137,7 @@ pub(super) fn write_headline(
         match result
             .proof
             .as_ref()
-            .filter(|proof| !proof.judged.violates(None))
+            .filter(|proof| !proof.run.violates(None))
             .and_then(Proof::log_violation)
         {
             Some(violation) => violation.pattern.rule().name().to_owned(),
@@ -210,7 +210,7 @@ pub(super) fn write_result(
     match &result.proof {
         Some(proof) => {
             writeln!(out)?;
-            out.push_str(&picture(&*proof.judged.told, &proof.trace, canvas));
+            out.push_str(&picture(&*proof.run.told, &proof.trace, canvas));
             write_proof(out, proof, result, width)
         }
         None => Ok(()),
@@ -241,7 +241,7 @@ fn write_program(
         writeln!(out, "{}", row("files", files, width))?;
     }
     write_time(out, program, &result.shape, width)?;
-    for level in &program.rungs {
+    for level in &program.levels {
         writeln!(out, "    {:<21} {}", level.name, level_result(level))?;
     }
 
@@ -249,7 +249,7 @@ fn write_program(
     if result.proof.is_none()
         && coverage.needs_no_messages()
         && program
-            .rungs
+            .levels
             .iter()
             .any(|level| coverage.has_nothing_to_affect(level))
     {
@@ -416,7 +416,7 @@ pub(super) fn first_failure(result: &SubjectResult) -> Option<String> {
     // A crash loses the node's state, even if it affects no message.
     let is_faultless = |proof: &Proof| proof.is_faultless() && proof.shrunk.plan.faults.is_empty();
     first_failed_level(
-        &program.rungs,
+        &program.levels,
         result.proof.as_ref().is_some_and(is_faultless),
     )
 }

@@ -68,11 +68,11 @@ fn write_search(
         )?;
     }
     library::write_libraries(out, report, verbose, width)?;
-    if report.checked.is_empty() && !report.libraries.is_empty() {
+    if report.subjects.is_empty() && !report.libraries.is_empty() {
         Ok(())
     } else if !verbose && report.exit() == Exit::Holds {
         success::write_success(out, report, width)
-    } else if !verbose && report.checked.iter().any(|result| result.proof.is_some()) {
+    } else if !verbose && report.subjects.iter().any(|result| result.proof.is_some()) {
         finding::write_findings(out, report, (canvas, width))
     } else {
         check::write_check(out, report, verbose, (canvas, width))

@@ -372,7 +372,7 @@ impl<'p> Drawing<'p> {
         }
         let relations = self.picture.relations.iter();
         let relations = relations.filter(|relation| Some(relation.to) == bar.number);
-        let reasons: Vec<String> = relations.map(Relation::told).collect();
+        let reasons: Vec<String> = relations.map(Relation::describe).collect();
         if !reasons.is_empty() {
             add(LaneMark::Lanes, format!("({})", reasons.join("; ")), false);
         }

@@ -32,14 +32,14 @@ pub(super) fn write_findings(
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     let mut has_earlier = false;
-    for result in &report.checked {
+    for result in &report.subjects {
         if let Some(proof) = &result.proof {
             out.extend(std::mem::replace(&mut has_earlier, true).then_some('\n'));
             write_finding(out, (result, proof), report, (canvas, width))?;
         }
     }
     for result in report
-        .checked
+        .subjects
         .iter()
         .filter(|result| result.proof.is_none())
     {
@@ -68,7 +68,7 @@ fn write_finding(
 ) -> fmt::Result {
     let mut headline = String::new();
     let mut end = String::new();
-    let checked = &*proof.judged.told;
+    let checked = &*proof.run.told;
     write_headline(&mut headline, result, report, &dialect_of(result))?;
     write_context(&mut end, result, proof, width)?;
     if let Some(files) = result.provided_files() {
@@ -105,7 +105,7 @@ fn write_context(
     proof: &Proof,
     width: usize,
 ) -> fmt::Result {
-    let causes = timeline::causes(&*proof.judged.told, &proof.trace);
+    let causes = timeline::causes(&*proof.run.told, &proof.trace);
     // The failure of a node quotes the end of its log.
     let failure = proof
         .breach
@@ -136,7 +136,7 @@ fn write_context(
     );
     if let Some(program) = &result.program {
         if let Some(text) = first_failure(result)
-            && program.rungs.first().is_some_and(|lowest| !lowest.failed)
+            && program.levels.first().is_some_and(|lowest| !lowest.failed)
         {
             add("faults", &text)?;
         }

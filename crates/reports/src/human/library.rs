@@ -18,7 +18,7 @@ pub(super) fn write_libraries(
     for result in &report.libraries {
         write_library(out, result, report, verbose, width)?;
     }
-    if report.libraries.is_empty() || !report.checked.is_empty() {
+    if report.libraries.is_empty() || !report.subjects.is_empty() {
         return Ok(());
     }
     if let Some(signal) = report.interrupted {

@@ -27,7 +27,7 @@ pub(super) fn write_replay(
     others: Others,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
-    let cases = &replayed.judged;
+    let cases = &replayed.cases;
     let path = |case: &CaseFile| outside::path(&case.path).to_string();
     let widest = cases
         .iter()

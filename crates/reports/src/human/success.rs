@@ -19,7 +19,7 @@ use crate::{levels::Levels, phrases, unchecked_invariants::UncheckedInvariants};
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
 pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> fmt::Result {
-    for result in &report.checked {
+    for result in &report.subjects {
         let mut scope = String::new();
         if let Some(program) = &result.program {
             write!(scope, ", dialect {}", program.dialect)?;
@@ -40,7 +40,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         for (label, levels) in levels.iter().flat_map(Levels::outcomes) {
             add(label, &levels)?;
         }
-        if report.checked.len() == 1 && levels.is_none() {
+        if report.subjects.len() == 1 && levels.is_none() {
             add("faults", &faults(result))?;
         }
         if !result.limits.are_none() || result.shape.conditions.rate.is_some() {
@@ -81,13 +81,13 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         }
         write_logs(&mut text, result, width)?;
         write_rows(&mut text, &result.omissions(), width)?;
-        if report.checked.len() == 1 {
+        if report.subjects.len() == 1 {
             write_left_out(&mut text, result, width)?;
         }
         out.push_str(&text);
     }
     if report
-        .checked
+        .subjects
         .iter()
         .any(|result| result.basis.has_random_addresses)
     {

@@ -23,7 +23,7 @@ pub(super) fn write_verified(
     (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
-    let Ok(verification) = &verified.judgement else {
+    let Ok(verification) = &verified.verification else {
         // The error is reported on standard error.
         return Ok(());
     };

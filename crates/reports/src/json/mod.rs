@@ -81,7 +81,7 @@ fn failure(failure: &Failure, file: Option<String>) -> Json {
 }
 
 fn check(report: &Report) -> Json {
-    let stores = report.checked.iter();
+    let stores = report.subjects.iter();
     let stores: Vec<Json> = stores.map(|result| store(result, report)).collect();
     let libraries: Vec<Json> = report
         .libraries
@@ -134,7 +134,7 @@ pub fn libraries(report: &Json) -> &[Json] {
 
 fn verify(verified: &VerifyResult) -> Json {
     let file = Some(verified.file.to_string_lossy().into_owned());
-    match &verified.judgement {
+    match &verified.verification {
         Ok(verification) => json!(objects::VerifyReport {
             file,
             ..verify_report(verification)
@@ -144,7 +144,7 @@ fn verify(verified: &VerifyResult) -> Json {
 }
 
 /// The verdict on a history.
-pub fn judgement(verification: &Judgement) -> Json {
+pub fn verification(verification: &Judgement) -> Json {
     json!(verify_report(verification))
 }
 
@@ -212,7 +212,7 @@ fn replay(replayed: &ReplayResult) -> Json {
     };
     let mut object = json!(objects::ReplayReport {
         schema_version: SCHEMA_VERSION,
-        cases: replayed.judged.iter().map(case).collect(),
+        cases: replayed.cases.iter().map(case).collect(),
         unreadable: replayed.unreadable.iter().map(error).collect(),
         caveats: replayed.caveats(),
     });
@@ -380,7 +380,7 @@ const fn outcomes(
 }
 
 fn program(program: &ProgramFigures, result: &SubjectResult) -> objects::ProgramRecord {
-    let levels = program.rungs.iter().map(|level| objects::FaultLevel {
+    let levels = program.levels.iter().map(|level| objects::FaultLevel {
         name: level.name.to_string(),
         faults: level.faults.iter().map(|fault| fault.name()).collect(),
         planned: level.planned,
@@ -458,7 +458,7 @@ fn finding(proof: &Proof, basis: &Basis) -> objects::FindingRecord {
     objects::FindingRecord {
         seed: proof.seed,
         command: proof.command.clone(),
-        verdict: verdict_of_run(&proof.judged, proof.breach.as_ref()),
+        verdict: verdict_of_run(&proof.run, proof.breach.as_ref()),
         node_failure: proof
             .breach
             .as_ref()

@@ -23,7 +23,7 @@ pub(super) fn subject_section(result: &SubjectResult, outcome: Outcome, at: usiz
     let subject = result.subject();
     let proof = result.proof.as_ref();
     let sentence =
-        proof.and_then(|proof| title(&*proof.judged.told).or(proof.log_violation().map(log_title)));
+        proof.and_then(|proof| title(&*proof.run.told).or(proof.log_violation().map(log_title)));
     let title = sentence.unwrap_or_else(|| match outcome {
         _ if result.failed() || proof.is_some() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(
@@ -47,12 +47,12 @@ pub(super) fn subject_section(result: &SubjectResult, outcome: Outcome, at: usiz
 }
 
 fn found(result: &SubjectResult, proof: &Proof, at: usize) -> Markup {
-    let causes_of_run = timeline::causes(&*proof.judged.told, &proof.trace);
+    let causes_of_run = timeline::causes(&*proof.run.told, &proof.trace);
     html! {
         @if result.basis.is_conditional() { (text(&phrases::conditions_text(&result.basis))) }
         @if let Some(breach) = &proof.breach { (text(&breach.to_string())) }
         (super::causes(causes_of_run.iter().cloned().chain(phrases::slow_links(proof))))
-        (proof::checked_history(&*proof.judged.told, &proof.trace, at))
+        (proof::checked_history(&*proof.run.told, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
             @if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {
@@ -85,7 +85,7 @@ fn whole(result: &SubjectResult) -> Markup {
         h2 { "The check as a whole: " (result.subject()) }
         @if let Some(program) = &result.program {
             p.command { code { (Outside(&program.command_line)) } " (dialect " (program.dialect) ")" }
-            (level_table(&program.rungs))
+            (level_table(&program.levels))
             @if let Some(refused) = &program.refused { pre { (OutsideLines(refused)) } }
         }
         table.figures { tbody {

@@ -31,7 +31,7 @@ impl Writer for HtmlReport {
             ReportContent::Check(report) => self.sections.extend(of_report(report)),
             ReportContent::Conform(report) => self.sections.push(of_conformance(report)),
             ReportContent::Replay(replayed) => {
-                for (case, result) in &replayed.judged {
+                for (case, result) in &replayed.cases {
                     if let Some(finding) = replayed.scripts.get(&case.path) {
                         self.sections.push(library::section(
                             &case.path.to_string_lossy(),
@@ -89,7 +89,7 @@ impl Writer for HtmlReport {
 /// The pages of a check, one for each saved finding: its proof, and the check as a whole.
 pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
     let mut pages = Vec::new();
-    for result in &report.checked {
+    for result in &report.subjects {
         let saved = result
             .proof
             .as_ref()
@@ -105,7 +105,7 @@ pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
 }
 
 fn of_report(report: &Report) -> Vec<Section> {
-    let mut results: Vec<_> = report.checked.iter().collect();
+    let mut results: Vec<_> = report.subjects.iter().collect();
     // What was found comes first: a page is read from the top.
     results.order_by_key(|result| result.proof.is_none() && !result.failed());
     let sections = results.into_iter().enumerate();
@@ -161,7 +161,7 @@ fn add_library(sections: &mut Vec<Section>, result: &LibraryResult, report: &Rep
 
 fn of_file(verified: &VerifyResult, at: usize) -> Section {
     let file = outside::path(&verified.file).to_string();
-    let verification = match &verified.judgement {
+    let verification = match &verified.verification {
         Ok(verification) => verification,
         Err(failure) => {
             return Section {

@@ -344,7 +344,7 @@ fn relation(
         .unwrap_or(0);
     let kind = kind(relation.reason);
     let head = if relation.in_cycle { "cycle" } else { kind };
-    let description = relation.told();
+    let description = relation.describe();
     html! {
         g class={ "relation " (kind) @if relation.in_cycle { " cycle" } } {
             title { (description) }

@@ -176,7 +176,7 @@ fn steps(
         } }
         @if !picture.relations.is_empty() {
             ul.relations { @for relation in &picture.relations {
-                li { (relation.told()) @if relation.in_cycle { ", in a cycle" } }
+                li { (relation.describe()) @if relation.in_cycle { ", in a cycle" } }
             } }
         }
     }
@@ -192,7 +192,7 @@ fn origins(checked: &dyn AnyJudged, trace: &Trace) -> Markup {
             @match &versions.disagreement {
                 Some(found) => p.wrong {
                     "The store's clocks disagree with what the writers had seen, first at the versions with a red edge"
-                    ". " (found.told)
+                    ". " (found.explanation)
                 },
                 None if versions.stored.iter().any(|stored| stored.version.is_some()) => {
                     p { "The store's clocks agree with what the writers had seen." }

@@ -63,7 +63,7 @@ pub struct Disagreement {
     /// The positions of the versions.
     pub versions: Vec<usize>,
     /// What is wrong, in a sentence.
-    pub told: String,
+    pub explanation: String,
 }
 
 /// Pairs of positions: the earlier version, and the later one.
@@ -256,7 +256,7 @@ fn disagreement(checked: &dyn AnyJudged, key: u32, writes: &[OpId]) -> Option<Di
     let place = |op: &OpId| writes.iter().position(|write| write == op);
     Some(Disagreement {
         versions: found.evidence.iter().filter_map(place).collect(),
-        told: found.explanation().to_string(),
+        explanation: found.explanation().to_string(),
     })
 }
 
