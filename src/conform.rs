@@ -84,13 +84,12 @@ fn check_dialects(
     let mut dialects = program::dialects(probes, profile, observer)?;
     dialects.sort_by_key(|named| named.dialect != Dialect::LinKv);
     for named in dialects {
-        let (prepared, first) = (
-            probes
-                .prepare(&named, None)
-                .map_err(program::refusal(profile))?,
-            report.cases.len(),
-        );
-        let (shape, name) = (&prepared.settings.shape, named.dialect.name());
+        let prepared = probes
+            .prepare(&named, None)
+            .map_err(program::refusal(profile))?;
+        let first = report.cases.len();
+        let shape = &prepared.settings.shape;
+        let name = named.dialect.name();
         report.nodes = report.nodes.max(shape.nodes);
         check_demands(&prepared.subject, shape, report)?;
         let is_other = report.dialect.get_or_insert_with(|| name.to_owned()) != name;
@@ -161,9 +160,10 @@ fn compare_samples(program: &Program, report: &mut ConformResult) -> Result<(), 
         return Ok(());
     }
     let name = program.dialect.to_string();
-    let built_in = program.dialect.is_built_in();
-    let samples = samples_of(&name).filter(|_| built_in);
-    for (number, sample) in samples.enumerate() {
+    if !program.dialect.is_built_in() {
+        return Ok(());
+    }
+    for (number, sample) in samples_of(&name).enumerate() {
         let (name, script) = parse(sample.name, sample.text)?;
         let result = run_case(program, &script, number, report)?;
         if program.strict {

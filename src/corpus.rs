@@ -188,7 +188,9 @@ fn kind(path: &Path) -> Option<CaseKind> {
     let absolute = std::path::absolute(path).ok()?;
     let folder = absolute.parent()?;
     let mut names = folder.iter().rev().map(Some).chain([None, None, None]);
-    let (target, above, top) = (names.next()?, names.next()?, names.next()?);
+    let target = names.next()?;
+    let above = names.next()?;
+    let top = names.next()?;
     let is_fuzz = |name: Option<&OsStr>| name == Some("fuzz".as_ref());
     let of_cargo_fuzz = ["artifacts", "corpus"].map(AsRef::as_ref).map(Some);
     if is_fuzz(above) || (of_cargo_fuzz.contains(&above) && is_fuzz(top)) {

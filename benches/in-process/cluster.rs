@@ -69,7 +69,8 @@ fn differences(keys: u32) {
     cluster.cut_off.clear();
     cluster.sent.clear();
     cluster.sized = true;
-    let (mut rounds, mut slowest) = (0, Duration::ZERO);
+    let mut rounds = 0;
+    let mut slowest = Duration::ZERO;
     let lacks = |cluster: &DynamoCluster| {
         let lacks = |number: &&u32| cluster.seen(2, &key(**number)).siblings.len() < 2;
         missed.iter().filter(lacks).count()
@@ -103,7 +104,8 @@ fn looks(keys: u32) {
         measure(&mut times);
     }
     times.sort_unstable();
-    let (usual, slowest) = (times[times.len() / 2], times[times.len() - 1]);
+    let usual = times[times.len() / 2];
+    let slowest = times[times.len() - 1];
     let begin = Instant::now();
     let mut effects = Vec::new();
     cluster.nodes[0].change_members(Change::Leave, &mut effects);
