@@ -41,7 +41,7 @@ impl FindingHandler<'_> {
     ) -> PlanFinding {
         let mut runs = SavedRuns {
             first: SavedRun::new(subject, &first.plan, &first.observed, &needs.guarantees),
-            is_repeatable: S::IS_DETERMINISTIC,
+            is_repeatable: subject.capabilities().is_deterministic,
             smallest: None,
             subject: subject.name(),
             seed: first.seed,
@@ -163,7 +163,8 @@ fn notes(
     if observed.is_violation() {
         notes.extend(sibcheck_reports::causes(&observed.judged.run));
     }
-    if subject.max_down().is_none() && observed.judged.run.facts.has(Fact::SeveralDown) {
+    if subject.capabilities().max_down.is_none() && observed.judged.run.facts.has(Fact::SeveralDown)
+    {
         let note = "several nodes were down at once; if the cluster promises to survive only one crash at a time, \
                         declare --max-down 1";
         notes.push(note.to_owned());

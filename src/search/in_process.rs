@@ -71,7 +71,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
         let for_kept = self.for_kept;
         let subject_for = move |kept: &mut KeptPlan| {
             let plan = &kept.plan;
-            let is_own = match subject.built_in() {
+            let is_own = match subject.capabilities().built_in {
                 None => plan.program.is_none() && plan.workload() == shape.workload(),
                 store => plan.store == store,
             };

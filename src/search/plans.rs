@@ -134,7 +134,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             let folder = PoolFolder::open(
                 &root,
                 (name, command_line),
-                subject.built_in(),
+                subject.capabilities().built_in,
                 shape,
                 replaces_disks,
             )?;
@@ -169,7 +169,7 @@ impl<'a, S: Subject> Plans<'a, S> {
     fn summary(&self, elapsed: Duration) -> SubjectResult {
         let CampaignState { shape, tally, .. } = self.search.campaign();
         SubjectResult {
-            store: self.under_test.subject.built_in(),
+            store: self.under_test.subject.capabilities().built_in,
             shape: shape.clone(),
             runs: self.search.planned_runs(),
             tally: tally.clone(),

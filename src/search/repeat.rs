@@ -1,7 +1,7 @@
 //! The jobs that repeat a search, or a part of it. None of them declares what was only guessed.
 
 use sibcheck_base::fault_name::FaultName;
-use sibcheck_campaign::{Search, Subject as _, WantedFaults, schedule::Sizes};
+use sibcheck_campaign::{Planner as _, Search, WantedFaults, schedule::Sizes};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::Shard;
 use sibcheck_results::{Report, SubjectResult};

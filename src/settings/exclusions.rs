@@ -1,6 +1,6 @@
 //! Why the plans of a search leave something out. The report adds what became of the rest.
 
-use sibcheck_campaign::Subject as _;
+use sibcheck_campaign::Planner as _;
 use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
 use sibcheck_results::{
     Aspect, CoverageRow,

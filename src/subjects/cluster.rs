@@ -1,6 +1,8 @@
 //! A cluster of a user's own nodes as the subject of a campaign.
 
-use sibcheck_campaign::{Observed, Purpose, RunError, Subject, check_run};
+use sibcheck_campaign::{
+    Observed, Planner, Purpose, RunError, Subject, SubjectCapabilities, check_run,
+};
 use sibcheck_simulator::{
     nodes::{InProcess, Serves},
     plans::{Plan, Setup, Shape},
@@ -44,16 +46,21 @@ fn run<W: Workload, N: Serves<W>>(
     })
 }
 
+impl Planner for TestCluster {
+    fn command_of_run(&self, seed: u64, _: &Shape) -> String {
+        format!("{SEED}={seed} cargo test {}", self.test)
+    }
+}
+
 impl Subject for TestCluster {
-    type Shown = ();
-    const IS_DETERMINISTIC: bool = true;
+    type Facts = ();
 
     fn name(&self) -> String {
         self.test.clone()
     }
 
-    fn command_of_run(&self, seed: u64, _: &Shape) -> String {
-        format!("{SEED}={seed} cargo test {}", self.test)
+    fn capabilities(&self) -> SubjectCapabilities {
+        SubjectCapabilities::IN_PROCESS
     }
 
     fn setup(&self, _: &Plan) -> Setup {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use sibcheck_base::outside;
-use sibcheck_campaign::{Breach, Purpose, RunError, Subject as _, WantedFaults};
+use sibcheck_campaign::{Breach, Planner as _, Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_driver::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
 use sibcheck_engine::Policy;
 use sibcheck_results::exit::{Exit, Failure};
@@ -300,7 +300,9 @@ pub(crate) fn require_start(
         Ok(run) => run
             .breach
             .map_or(Ok(()), |breach| Err(SettingsError::Failed(breach))),
-        Err(RunError::Machine(why)) if subject.has_long_runs() => Err(SettingsError::Machine(why)),
+        Err(RunError::Machine(why)) if subject.capabilities().has_long_runs() => {
+            Err(SettingsError::Machine(why))
+        }
         Err(_) => Ok(()),
     }
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use sibcheck::corpus;
-use sibcheck_campaign::{Purpose, Subject};
+use sibcheck_campaign::{Planner as _, Purpose, Subject};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{Plan, Shape, neighbours},

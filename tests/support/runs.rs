@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignState, CheckedRun, FirstFailure, Purpose, Search, Subject, Tally, reproduce_and_shrink,
-    schedule::Request, single_level,
+    CampaignState, CheckedRun, FirstFailure, Planner as _, Purpose, Search, Subject, Tally,
+    reproduce_and_shrink, schedule::Request, single_level,
 };
 use sibcheck_checkers::{History, history::Action};
 use sibcheck_engine::StopRule;

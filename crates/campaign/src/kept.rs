@@ -229,7 +229,7 @@ impl KeptPlan {
             plan.setup.clone_from(&self.plan.setup);
             variants.push((Some(name), plan));
         }
-        variants.truncate(if subject.has_long_runs() {
+        variants.truncate(if subject.capabilities().has_long_runs() {
             MAX_LONG_RUNS
         } else {
             usize::MAX
@@ -257,7 +257,8 @@ impl KeptPlan {
             .into_iter()
             .collect::<Result<Vec<_>, _>>()?;
         if !all.iter().any(&is_last) {
-            let is_alone = self.plan.time == Time::Real || S::was_in_real_time(&subject.known());
+            let is_alone =
+                self.plan.time == Time::Real || S::statistics(&subject.known()).was_in_real_time;
             let workers = &mut vec![(); if is_alone { 1 } else { jobs }];
             let check = |result: &Result<VariantRun, RunError>| match result {
                 Ok(run) if !is_last(run) => ControlFlow::Continue(()),
@@ -338,7 +339,7 @@ impl KeptPlan {
         jobs: usize,
     ) -> Result<Reliability, RunError> {
         let mut variants = self.variants(subject);
-        let again = if subject.has_long_runs() {
+        let again = if subject.capabilities().has_long_runs() {
             0
         } else {
             REPLAYS - 1

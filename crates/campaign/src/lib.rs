@@ -9,6 +9,7 @@
 pub mod annotation;
 mod assumptions;
 mod campaign;
+mod capabilities;
 mod checked_run;
 mod coverage;
 mod efficiency;
@@ -19,6 +20,7 @@ mod levels;
 pub mod logs;
 #[cfg(feature = "stores")]
 mod of_store;
+mod planner;
 mod reproduce;
 pub mod schedule;
 mod search;
@@ -30,6 +32,7 @@ mod tally;
 
 pub use assumptions::Assumptions;
 pub use campaign::CampaignState;
+pub use capabilities::{ObservedFeatures, SubjectCapabilities};
 pub use checked_run::{CheckedRun, RunError, check_run};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
@@ -38,10 +41,11 @@ pub use evidence::Evidence;
 pub use failure::{Breach, FailureKind, NodeFailure};
 pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
+pub use planner::Planner;
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 pub use search::{OnRun, Origin, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_engine::{NoShard, Shard};
 pub use situations::Situations;
-pub use subject::{FirstFailure, Observed, Purpose, Subject, Traits};
+pub use subject::{FirstFailure, Observed, Purpose, RunStatistics, Subject};
 pub use tally::{Answers, FaultCount, Tally, add_counts};

@@ -7,9 +7,10 @@ use sibcheck_simulator::{
     runner::Behaviours,
     workloads::{Calls, Registers, Siblings},
 };
-use sibcheck_stores::Store;
 
-use super::{CheckedRun, Observed, Purpose, RunError, Subject, check_run};
+use super::{
+    CheckedRun, Observed, Planner, Purpose, RunError, Subject, SubjectCapabilities, check_run,
+};
 
 /// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
 fn run_and_check(
@@ -29,24 +30,28 @@ fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
     }
 }
 
-impl Subject for StoreUnderTest {
-    type Shown = ();
-    const IS_DETERMINISTIC: bool = true;
-
-    fn name(&self) -> String {
-        self.store.to_string()
-    }
-
-    fn built_in(&self) -> Option<Store> {
-        Some(self.store)
-    }
-
+impl Planner for StoreUnderTest {
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
         format!(
             "sibcheck check --store {} --seed {seed} --runs 1{}",
             self.store,
             shape.flags()
         )
+    }
+}
+
+impl Subject for StoreUnderTest {
+    type Facts = ();
+
+    fn name(&self) -> String {
+        self.store.to_string()
+    }
+
+    fn capabilities(&self) -> SubjectCapabilities {
+        SubjectCapabilities {
+            built_in: Some(self.store),
+            ..SubjectCapabilities::IN_PROCESS
+        }
     }
 
     fn known(&self) {}

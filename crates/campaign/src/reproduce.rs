@@ -170,7 +170,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         interrupt,
         finding,
         // A try in process costs less than a thread, and those on the machine's clock would disturb each other.
-        threads: if S::IS_DETERMINISTIC || plan.time != Time::Virtual {
+        threads: if subject.capabilities().is_deterministic || plan.time != Time::Virtual {
             1
         } else {
             jobs.max(1)
@@ -179,7 +179,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         error: None,
         needs_more_time: false,
     };
-    if S::IS_DETERMINISTIC {
+    if subject.capabilities().is_deterministic {
         let (shrunk, _) = reproducer.shrink((plan, observed), shrink_for, progress);
         let smallest = subject.run(&shrunk.plan, Purpose::Repeat).ok();
         return Reproduction {
@@ -189,7 +189,7 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
-    if subject.has_long_runs() {
+    if subject.capabilities().has_long_runs() {
         let usual = if plan.time == Time::Virtual {
             VIRTUAL_SERVER_TIME
         } else {
@@ -391,8 +391,8 @@ impl<S: Subject> Reproducer<'_, S> {
             ..
         } = *self;
         let mut limit = ShrinkLimit::begin(shrink_for, finding.is_worth_many_runs());
-        limit.are_attempts_cheap = S::IS_DETERMINISTIC;
-        limit.has_own_deadline = subject.has_long_runs();
+        limit.are_attempts_cheap = subject.capabilities().is_deterministic;
+        limit.has_own_deadline = subject.capabilities().has_long_runs();
         let first = finding.shrink_hints(plan, first).unwrap_or_default();
         let (shrunk, smallest) = shrink(
             subject,
@@ -437,7 +437,7 @@ fn shrink<S: Subject>(
                 || fault.what.name().damages_files()
                 || matches!(fault.what.name(), FaultName::Crash | FaultName::Stop)
         });
-        if smaller.nodes < nodes && has_outage && subject.max_down().is_some() {
+        if smaller.nodes < nodes && has_outage && subject.capabilities().max_down.is_some() {
             return None;
         }
         let observed = subject
@@ -445,7 +445,7 @@ fn shrink<S: Subject>(
             .ok()?;
         Some((finding.shrink_hints(smaller, &observed)?, observed))
     };
-    let mut shrinker = Shrinker::on(subject.network(), plan, first);
+    let mut shrinker = Shrinker::on(subject.capabilities().network, plan, first);
     let mut smallest: Option<(Plan, Observed)> = None;
     let mut tries = 0;
     while tries < MAX_SHRINK_ATTEMPTS

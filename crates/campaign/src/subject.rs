@@ -1,48 +1,31 @@
 //! The system under test of a campaign: an in-process store, or an external program.
 
-use std::num::NonZeroU32;
-
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, SeededChoices, Setup, Shape, Time, generate},
+    plans::{Plan, Setup, Time},
     runner::Behaviours,
-    simulation::Nanos,
 };
 
 use super::{CheckedRun, RunError};
-use crate::{Breach, FailureKind, NodeFailure, logs::LogViolation};
+use crate::{
+    Breach, FailureKind, NodeFailure, ObservedFeatures, Planner, SubjectCapabilities,
+    logs::LogViolation,
+};
 
 /// A system under test, on which plans are run.
-pub trait Subject: Sync {
+pub trait Subject: Planner + Sync {
     /// The facts that a run learns about the subject apart from its verdict. Later runs may rely on them.
-    type Shown: Send + Sync;
-
-    /// Whether each run of a plan is the same, so that a finding need not be confirmed by replays.
-    const IS_DETERMINISTIC: bool;
+    type Facts: Send + Sync;
 
     /// The subject's name in messages.
     fn name(&self) -> String;
 
-    /// The built-in store that the subject is, if any. Saved plans name it.
-    fn built_in(&self) -> Option<sibcheck_stores::Store> {
-        None
-    }
+    /// Returns its constant properties.
+    fn capabilities(&self) -> SubjectCapabilities;
 
-    /// The command line that reproduces only the run with this seed and within these bounds.
-    fn command_of_run(&self, seed: u64, shape: &Shape) -> String;
-
-    /// The origin of that run's plan. Plans are committed and shared, so it must hold no secret.
-    fn origin(&self, seed: u64, shape: &Shape) -> String {
-        self.command_of_run(seed, shape)
-    }
-
-    /// The plan of the run with this seed and within these bounds.
-    fn plan(&self, seed: u64, shape: &Shape) -> Plan {
-        generate(
-            shape,
-            &mut SeededChoices::new(seed),
-            self.origin(seed, shape),
-        )
+    /// Returns the features that its runs have revealed so far. This may start a process, to see what the machine allows.
+    fn features(&self) -> ObservedFeatures {
+        ObservedFeatures::default()
     }
 
     /// How it sets up its nodes for a plan.
@@ -53,7 +36,7 @@ pub trait Subject: Sync {
     /// The plan with all that a replay on this subject needs, and with nothing that an earlier run has left in its setup.
     fn with_setup(&self, plan: Plan) -> Plan {
         Plan {
-            store: self.built_in().or(plan.store),
+            store: self.capabilities().built_in.or(plan.store),
             setup: Setup {
                 client_retries: plan.setup.client_retries,
                 ..self.setup(&plan)
@@ -62,26 +45,16 @@ pub trait Subject: Sync {
         }
     }
 
-    /// How the messages between its nodes travel.
-    fn network(&self) -> NetworkKind {
-        NetworkKind::Simulated
-    }
-
-    /// Whether each run takes many seconds, as for real servers. It decides how time is spent, and never what a plan has.
-    fn has_long_runs(&self) -> bool {
-        self.network() == NetworkKind::Namespaces
-    }
-
     /// The number of the next run, for subjects that keep files of a run.
     fn next_run(&self) -> u64 {
         0
     }
 
     /// Returns the facts learned so far that later runs may rely on.
-    fn known(&self) -> Self::Shown;
+    fn known(&self) -> Self::Facts;
 
     /// Merges the facts that a run has learned.
-    fn learn(&self, learned: Self::Shown);
+    fn learn(&self, learned: Self::Facts);
 
     /// Runs a plan without changing what is known about the subject. So several runs can execute in parallel, and their
     /// results can be merged in a fixed order.
@@ -94,8 +67,8 @@ pub trait Subject: Sync {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        known: &Self::Shown,
-    ) -> Result<(Observed, Self::Shown), RunError>;
+        known: &Self::Facts,
+    ) -> Result<(Observed, Self::Facts), RunError>;
 
     /// Like [`Subject::attempt`] for a search, but also returns the behaviours of the nodes.
     ///
@@ -106,19 +79,11 @@ pub trait Subject: Sync {
         &self,
         plan: &Plan,
         number: u64,
-        known: &Self::Shown,
-    ) -> Result<(Observed, Self::Shown, Behaviours), RunError> {
+        known: &Self::Facts,
+    ) -> Result<(Observed, Self::Facts, Behaviours), RunError> {
         let (observed, learned) = self.attempt(plan, Purpose::Search, number, known)?;
         Ok((observed, learned, Behaviours::default()))
     }
-
-    /// What decides which sources of plans apply to it.
-    fn traits(&self) -> Traits {
-        Traits::default()
-    }
-
-    /// Fits the waits of a directed plan to the subject.
-    fn fit(&self, _plan: &mut Plan, _shape: &Shape) {}
 
     /// Like [`Subject::attempt`] for a directed plan of a search in this kind of time. Returns no run if the subject cannot take
     /// the plan.
@@ -131,38 +96,21 @@ pub trait Subject: Sync {
         plan: &Plan,
         _time: Time,
         number: u64,
-        known: &Self::Shown,
-    ) -> Result<Option<(Observed, Self::Shown)>, RunError> {
+        known: &Self::Facts,
+    ) -> Result<Option<(Observed, Self::Facts)>, RunError> {
         self.attempt(plan, Purpose::Search, number, known).map(Some)
     }
 
     /// Like [`Subject::learn`] for a run that the statistics leave out.
-    fn learn_uncounted(&self, _learned: Self::Shown) {}
+    fn learn_uncounted(&self, _learned: Self::Facts) {}
 
-    /// The number of messages and timers in the run that learned these facts.
-    fn events(_learned: &Self::Shown) -> u64 {
-        0
-    }
-
-    /// The cost of that run, by which sources and dialects share a search. It is counted, and never measured by a clock.
-    fn cost(_learned: &Self::Shown) -> u64 {
-        1
-    }
-
-    /// The next plans that crash a node at a file operation of an earlier run, within these bounds: one, and more as long as
-    /// they cost less than `budget`. Given bounds for disk errors, others let such an operation fail.
-    fn next_aimed_plans(
-        &self,
-        _shape: &Shape,
-        _of_errors: Option<&Shape>,
-        _budget: u64,
-    ) -> Vec<Plan> {
-        Vec::new()
-    }
-
-    /// The actions that its nodes have offered so far, each with the position of a node.
-    fn offered_actions(&self) -> Vec<(u32, String)> {
-        Vec::new()
+    /// Returns the statistics of the run that learned these facts.
+    fn statistics(_learned: &Self::Facts) -> RunStatistics {
+        RunStatistics {
+            events: 0,
+            cost: 1,
+            was_in_real_time: false,
+        }
     }
 
     /// Asks to keep the next run of this plan in a search, with its trace. A deterministic subject need not.
@@ -171,16 +119,6 @@ pub trait Subject: Sync {
     /// Takes that run, if it has been kept.
     fn take_watched(&self) -> Option<Observed> {
         None
-    }
-
-    /// The most nodes that may be down at once, if that was declared.
-    fn max_down(&self) -> Option<NonZeroU32> {
-        None
-    }
-
-    /// Whether the run that learned these facts took place in real time, regardless of its plan.
-    fn was_in_real_time(_learned: &Self::Shown) -> bool {
-        false
     }
 
     /// Discards the assumptions that were learned during shrinking.
@@ -198,22 +136,15 @@ pub trait Subject: Sync {
     }
 }
 
-/// The facts about a subject that the sources of plans ask for.
-#[derive(Clone, Copy, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Traits {
-    /// Whether it is a program. Subjects in process get enough runs to do without directed ones.
-    pub is_program: bool,
-    /// Whether its plans have to be those of Maelstrom.
-    pub is_steady: bool,
-    /// Whether its nodes may need consensus to respond.
-    pub may_need_consensus: bool,
-    /// Whether a node has had several threads, and this machine can preempt them.
-    pub has_threads: bool,
-    /// Whether a node has called a service.
-    pub uses_services: bool,
-    /// The longest time for which it can be left idle.
-    pub max_idle_period: Nanos,
+/// What a campaign needs to know of a run in order to schedule further ones.
+#[derive(Clone, Copy, Debug)]
+pub struct RunStatistics {
+    /// The number of its messages and timers.
+    pub events: u64,
+    /// Its cost, by which sources and dialects share a search. It is counted, and never measured by a clock.
+    pub cost: u64,
+    /// Whether it took place in real time, regardless of its plan.
+    pub was_in_real_time: bool,
 }
 
 /// The purpose of a run, which determines how long it waits and what is kept.

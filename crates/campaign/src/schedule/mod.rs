@@ -137,7 +137,7 @@ impl Schedule {
         mut request: Request,
         has_time: bool,
     ) -> Self {
-        request.has_long_runs = subject.has_long_runs();
+        request.has_long_runs = subject.capabilities().has_long_runs();
         let is_default = request.policy.plans_runs && request.runs.is_empty() && !has_time;
 
         let rounds = request.rounds();
@@ -173,7 +173,11 @@ impl Schedule {
             } else {
                 rounds.end
             },
-            ledger: Ledger::before(rounds.start, subject.traits().is_program, uniform_calls),
+            ledger: Ledger::before(
+                rounds.start,
+                subject.capabilities().is_program,
+                uniform_calls,
+            ),
             request,
             campaign,
         };
@@ -413,12 +417,12 @@ impl Schedule {
     ) -> Vec<Task> {
         let source = &SOURCES[at];
 
-        let traits = subject.traits();
+        let capabilities = subject.capabilities();
         let is_scenario = source.kind == SourceKind::Scenario;
         // Directed plans do not wait for servers in real time.
-        let can_be_directed = traits.is_program
-            && !(subject.has_long_runs() && self.campaign.shape.time == Time::Real);
-        if traits.is_steady
+        let can_be_directed = capabilities.is_program
+            && !(capabilities.has_long_runs() && self.campaign.shape.time == Time::Real);
+        if capabilities.is_steady
             || !is_scenario && !can_be_directed
             || self.request.policy.is_small && source.kind != SourceKind::Race
         {
@@ -437,7 +441,8 @@ impl Schedule {
         let seed = self.campaign.seed.wrapping_add(number);
         let input = SourceInput {
             subject,
-            traits,
+            capabilities,
+            features: subject.features(),
             request: &self.request,
             pool: &self.pool,
             bounds: &bounds,

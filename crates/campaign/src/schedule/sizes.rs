@@ -47,12 +47,12 @@ impl Sizes {
         let Some(dialect) = &shape.program else {
             return Self::Fixed;
         };
-        let needs_consensus = shape.nodes > 1 && subject.traits().may_need_consensus;
+        let needs_consensus = shape.nodes > 1 && subject.capabilities().may_need_consensus;
         // Without a leader, concurrent proposals abort each other.
         let has_rivals =
             needs_consensus && shape.claim == Claim::Linearizable && !shape.has_leader();
         let waits_for_peers = needs_consensus || shape.nodes > 1 && shape.agrees_first;
-        if subject.has_long_runs() {
+        if subject.capabilities().has_long_runs() {
             Self::Servers
         } else if !dialect.has_shared_state() {
             Self::Stateless

@@ -8,47 +8,13 @@ use sibcheck_simulator::{
 };
 
 use super::{plan_pool::PlanPool, request::Request};
-use crate::{Subject, Traits};
-
-/// The part of a subject that makes plans. It cannot run them.
-pub(super) trait Planner {
-    /// As [`Subject::plan`].
-    fn random(&self, seed: u64, shape: &Shape) -> Plan;
-
-    /// As [`Subject::next_aimed_plans`].
-    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan>;
-
-    /// As [`Subject::offered_actions`].
-    fn actions(&self) -> Vec<(u32, String)>;
-
-    /// As [`Subject::fit`], and gives the plan the origin of its seed.
-    fn fitted(&self, plan: Plan, seed: u64, shape: &Shape) -> Plan;
-}
-
-impl<S: Subject> Planner for S {
-    fn random(&self, seed: u64, shape: &Shape) -> Plan {
-        self.plan(seed, shape)
-    }
-
-    fn aimed(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan> {
-        self.next_aimed_plans(shape, of_errors, budget)
-    }
-
-    fn actions(&self) -> Vec<(u32, String)> {
-        self.offered_actions()
-    }
-
-    fn fitted(&self, mut plan: Plan, seed: u64, shape: &Shape) -> Plan {
-        plan.origin = self.origin(seed, shape);
-        self.fit(&mut plan, shape);
-        plan
-    }
-}
+use crate::{ObservedFeatures, Planner, SubjectCapabilities};
 
 /// The input of one call of a source.
 pub(super) struct SourceInput<'a> {
     pub(super) subject: &'a dyn Planner,
-    pub(super) traits: Traits,
+    pub(super) capabilities: SubjectCapabilities,
+    pub(super) features: ObservedFeatures,
     pub(super) request: &'a Request,
     pub(super) pool: &'a PlanPool,
     /// The bounds of the highest fault level.
@@ -82,7 +48,7 @@ impl SourceInput<'_> {
     ) -> Vec<Plan> {
         let random = &mut self.random();
         let shape = with_mixed_faults(self.bounds.clone(), self.request.policy, random);
-        let original = self.subject.random(self.seed, &shape);
+        let original = self.subject.plan(self.seed, &shape);
         let mut plan = original.clone();
         scenario(&mut plan, self.bounds, random);
         if plan == original {
@@ -92,15 +58,20 @@ impl SourceInput<'_> {
         }
     }
 
+    /// Fits the waits of a directed plan to the subject, and gives the plan the origin of the seed.
+    fn fitted(&self, mut plan: Plan) -> Plan {
+        plan.origin = self.subject.origin(self.seed, self.bounds);
+        self.subject.fit(&mut plan, self.bounds);
+        plan
+    }
+
     /// The directed plans that a function makes of the bounds and the seed.
     pub(super) fn directed<P: IntoIterator<Item = Plan>>(
         &self,
         plans: impl FnOnce(&Shape, u64) -> P,
     ) -> Vec<Plan> {
         let plans = plans(self.bounds, self.seed).into_iter();
-        plans
-            .map(|plan| self.subject.fitted(plan, self.seed, self.bounds))
-            .collect()
+        plans.map(|plan| self.fitted(plan)).collect()
     }
 }
 

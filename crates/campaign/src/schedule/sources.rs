@@ -70,14 +70,14 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         name: "slow writer", kind: Race, first_calls: [0, 1, 0, 0], weight: 10,
         effect: "One writer's messages to the services stall, so that others meet its writes half done.",
         needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
-        applies: |input| input.traits.uses_services,
+        applies: |input| input.features.uses_services,
         plans: |input| input.directed(directed::slow_writer),
     },
     PlanSource {
         name: "bursts", kind: Race, first_calls: [0, 1, 0, 1], weight: 20,
         effect: "All clients use one key at one node, which shows a missing lock.",
         needs: "several threads and clients, a machine with virtual time, neither `--time real` nor `--rate`",
-        applies: |input| input.traits.has_threads,
+        applies: |input| input.features.has_threads,
         plans: |input| input.directed(directed::bursts),
     },
     PlanSource {
@@ -91,7 +91,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         name: "new keys", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 70,
         effect: "Transactions race for two new keys, without faults.",
         needs: "a program whose transactions get new keys",
-        applies: |input| input.traits.is_program && input.bounds.has_transactions(),
+        applies: |input| input.capabilities.is_program && input.bounds.has_transactions(),
         plans: |input| input.reshape(race_for_new_keys),
     },
     PlanSource {
@@ -195,12 +195,12 @@ pub(crate) const SOURCES: &[PlanSource] = &[
 ];
 
 fn actions(input: &SourceInput<'_>) -> Vec<Plan> {
-    let (offered, random) = (input.subject.actions(), &mut input.random());
+    let (offered, random) = (input.subject.offered_actions(), &mut input.random());
     if offered.is_empty() {
         return Vec::new();
     }
     let shape = with_mixed_faults(input.bounds.clone(), input.request.policy, random);
-    let mut plan = input.subject.random(input.seed, &shape);
+    let mut plan = input.subject.plan(input.seed, &shape);
     plan.add_actions(&offered, input.bounds, random);
     vec![plan]
 }
@@ -210,7 +210,7 @@ fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
     let mut shape = input.bounds.clone();
     shape.faults.retain(|fault| *fault == Partition);
     shape.faults.push(DiskLoss);
-    vec![input.subject.random(input.seed, &shape)]
+    vec![input.subject.plan(input.seed, &shape)]
 }
 
 fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
@@ -224,7 +224,7 @@ fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
         .then(|| input.request.without_guesses(input.bounds));
     input
         .subject
-        .aimed(input.bounds, of_errors.as_ref(), budget)
+        .next_aimed_plans(input.bounds, of_errors.as_ref(), budget)
 }
 
 fn isolated_reads(input: &SourceInput<'_>) -> Vec<Plan> {
@@ -241,7 +241,7 @@ fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
             .unwrap_or(0);
         MIN_IDLE_PERIOD
             .times(factor.max(1))
-            .min(input.traits.max_idle_period)
+            .min(input.capabilities.max_idle_period)
     };
     let (length, previous) = match input.number {
         0 => (MIN_IDLE_PERIOD, None),

@@ -28,7 +28,7 @@ pub(super) struct RunSummary<S: Subject> {
     pub(super) plan: Plan,
     /// Its internal faults, if it has passed and no level counts it. Some of these occur in no other runs.
     pub(super) uncounted: Tally,
-    pub(super) learned: S::Shown,
+    pub(super) learned: S::Facts,
     /// Its statistics, and its level with the result of this run alone, if it is counted.
     pub(super) counts: Option<(Tally, FaultLevel)>,
     /// Its behaviours, if it has passed and the plan pool wants them.
@@ -42,7 +42,7 @@ pub(super) struct RunSummary<S: Subject> {
 pub(super) struct Executor<'a, S: Subject> {
     pub(super) subject: &'a S,
     /// What was known of the subject when they began.
-    pub(super) known: S::Shown,
+    pub(super) known: S::Facts,
     pub(super) levels: Vec<FaultLevel>,
     pub(super) request: Request,
 }
@@ -79,7 +79,7 @@ impl<S: Subject> Executor<'_, S> {
         let Some((observed, learned)) = run else {
             return Ok(None);
         };
-        if S::was_in_real_time(&learned) && plan.time != Time::Real {
+        if S::statistics(&learned).was_in_real_time && plan.time != Time::Real {
             // The plan and the command that repeat the run must select real time, too.
             use_real_time(&mut task.bounds);
             plan = match task.supplier {

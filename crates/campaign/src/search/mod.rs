@@ -292,7 +292,7 @@ impl Search {
         };
         let time = self.schedule.campaign.shape.time;
         // Runs in real time would disturb each other.
-        let is_parallel = time != Time::Real && !S::was_in_real_time(&executor.known);
+        let is_parallel = time != Time::Real && !S::statistics(&executor.known).was_in_real_time;
         let threads = if is_parallel {
             self.jobs.min(self.schedule.queue.len())
         } else {
@@ -340,8 +340,10 @@ impl Search {
     }
 
     /// Takes what a run has shown of the subject.
-    fn learn<S: Subject>(&mut self, subject: &S, task: &Task, learned: S::Shown) {
-        if S::was_in_real_time(&learned) && self.schedule.campaign.shape.time != Time::Real {
+    fn learn<S: Subject>(&mut self, subject: &S, task: &Task, learned: S::Facts) {
+        if S::statistics(&learned).was_in_real_time
+            && self.schedule.campaign.shape.time != Time::Real
+        {
             use_real_time(&mut self.schedule.campaign.shape);
             // Plans that were made for virtual time have waits that would take minutes.
             self.schedule.discard(|task| task.plan.is_some());
@@ -375,7 +377,7 @@ impl Search {
         let policy = self.policy();
         self.schedule
             .ledger
-            .settle(task.supplier, task.estimate, S::cost(&learned));
+            .settle(task.supplier, task.estimate, S::statistics(&learned).cost);
         self.learn(subject, &task, learned);
         self.runs += 1;
         self.schedule.campaign.tally.shortfalls.extend(shortfalls);
@@ -486,7 +488,7 @@ impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
                 if let Supplier::Source(source) = task.supplier {
                     let events = summary
                         .as_ref()
-                        .map_or(0, |summary| S::events(&summary.learned));
+                        .map_or(0, |summary| S::statistics(&summary.learned).events);
                     search.schedule.first_events[source].get_or_insert(events);
                 }
                 self.failures

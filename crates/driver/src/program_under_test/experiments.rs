@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
+use sibcheck_campaign::{CheckedRun, Observed, Planner as _, RunError, Subject};
 use sibcheck_checkers::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     facts::Fact,
@@ -92,7 +92,7 @@ impl Experiment {
                 shape.nodes,
                 &subject.probe_deaths,
             );
-            prober.use_network(subject.network());
+            prober.use_network(subject.capabilities().network);
             if subject.real_time_because().is_some() {
                 prober.expect_real_time();
             }
@@ -120,7 +120,7 @@ impl Experiment {
             // Only a checker can tell whether the reads of calls show a write, and only plans give servers virtual time.
             Self::Kill
                 if shape.workload() == WorkloadName::Calls
-                    || subject.has_long_runs() && shape.time == Time::Virtual =>
+                    || subject.capabilities().has_long_runs() && shape.time == Time::Virtual =>
             {
                 at_once(|node| FaultKind::Crash { node })
             }

@@ -1,11 +1,14 @@
 //! A program as the subject of a search.
 
-use std::{num::NonZeroU32, sync::atomic::Ordering};
+use std::sync::atomic::Ordering;
 
 use sibcheck_base::registry::lock;
-use sibcheck_campaign::{Observed, Purpose, RunError, Subject, Traits};
+use sibcheck_campaign::{
+    Observed, ObservedFeatures, Planner, Purpose, RunError, RunStatistics, Subject,
+    SubjectCapabilities,
+};
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, SeededChoices, Setup, Shape, Time},
+    plans::{Plan, SeededChoices, Setup, Shape, Time},
     runner::Behaviours,
     simulation::Nanos,
 };
@@ -13,14 +16,7 @@ use sibcheck_simulator::{
 use super::{ProgramFacts, ProgramUnderTest, may_follow_leader};
 use crate::driver::{MAX_IDLE_PERIOD, NodeFailure, why_no_virtual_time};
 
-impl Subject for ProgramUnderTest {
-    type Shown = ProgramFacts;
-    const IS_DETERMINISTIC: bool = false;
-
-    fn name(&self) -> String {
-        "program".to_owned()
-    }
-
+impl Planner for ProgramUnderTest {
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
         self.command() + &self.flags_of_run(seed, shape)
     }
@@ -37,6 +33,49 @@ impl Subject for ProgramUnderTest {
             .generate(shape, &mut SeededChoices::new(seed), origin)
     }
 
+    fn fit(&self, plan: &mut Plan, shape: &Shape) {
+        self.schedule.fit(plan, shape);
+    }
+
+    fn next_aimed_plans(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan> {
+        lock(&self.stats)
+            .crash_sites
+            .next_plans(shape, of_errors, budget)
+    }
+
+    fn offered_actions(&self) -> Vec<(u32, String)> {
+        self.with_stats(|stats| stats.actions.iter().cloned().collect())
+    }
+}
+
+impl Subject for ProgramUnderTest {
+    type Facts = ProgramFacts;
+
+    fn name(&self) -> String {
+        "program".to_owned()
+    }
+
+    fn capabilities(&self) -> SubjectCapabilities {
+        SubjectCapabilities {
+            is_deterministic: false,
+            built_in: None,
+            is_program: true,
+            is_steady: self.schedule.steady_for.is_some(),
+            may_need_consensus: may_follow_leader(self.dialect()),
+            network: self.schedule.network,
+            max_down: self.schedule.max_down,
+            max_idle_period: MAX_IDLE_PERIOD,
+        }
+    }
+
+    fn features(&self) -> ObservedFeatures {
+        ObservedFeatures {
+            has_threads: self.with_stats(|stats| stats.has_threads)
+                && why_no_virtual_time().is_none(),
+            uses_services: self.with_stats(|stats| stats.uses_services),
+        }
+    }
+
     fn setup(&self, plan: &Plan) -> Setup {
         let mut setup = Setup {
             network: self.schedule.network,
@@ -49,10 +88,6 @@ impl Subject for ProgramUnderTest {
         };
         setup.add_log_patterns(&self.log_checks.patterns);
         setup
-    }
-
-    fn network(&self) -> NetworkKind {
-        self.schedule.network
     }
 
     fn next_run(&self) -> u64 {
@@ -109,22 +144,6 @@ impl Subject for ProgramUnderTest {
         Ok((observed, stats, behaviours))
     }
 
-    fn traits(&self) -> Traits {
-        Traits {
-            is_program: true,
-            is_steady: self.schedule.steady_for.is_some(),
-            may_need_consensus: may_follow_leader(self.dialect()),
-            has_threads: self.with_stats(|stats| stats.has_threads)
-                && why_no_virtual_time().is_none(),
-            uses_services: self.with_stats(|stats| stats.uses_services),
-            max_idle_period: MAX_IDLE_PERIOD,
-        }
-    }
-
-    fn fit(&self, plan: &mut Plan, shape: &Shape) {
-        self.schedule.fit(plan, shape);
-    }
-
     fn attempt_directed(
         &self,
         plan: &Plan,
@@ -171,30 +190,12 @@ impl Subject for ProgramUnderTest {
         stats.crash_sites.merge_directed(run.crash_sites);
     }
 
-    fn events(run: &ProgramFacts) -> u64 {
-        run.delivered + run.timers_fired
-    }
-
-    fn cost(run: &ProgramFacts) -> u64 {
-        run.cost
-    }
-
-    fn next_aimed_plans(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan> {
-        lock(&self.stats)
-            .crash_sites
-            .next_plans(shape, of_errors, budget)
-    }
-
-    fn offered_actions(&self) -> Vec<(u32, String)> {
-        self.with_stats(|stats| stats.actions.iter().cloned().collect())
-    }
-
-    fn max_down(&self) -> Option<NonZeroU32> {
-        self.schedule.max_down
-    }
-
-    fn was_in_real_time(stats: &ProgramFacts) -> bool {
-        stats.real_time_because.is_some()
+    fn statistics(run: &ProgramFacts) -> RunStatistics {
+        RunStatistics {
+            events: run.delivered + run.timers_fired,
+            cost: run.cost,
+            was_in_real_time: run.real_time_because.is_some(),
+        }
     }
 
     /// Shrinking does not wait for timers, so the program may seem to have none. The next wait uses the full timeout.
