@@ -20,7 +20,7 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::{files, outside, sorting::Order};
 use sibcheck_campaign::{
-    Assumptions, Breach, Observed, Purpose, RunError, Subject, annotation,
+    Assumptions, Breach, ObservedRun, Purpose, RunError, Subject, annotation,
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
@@ -219,7 +219,7 @@ pub(crate) struct PlanRunner<'a> {
     /// Returns the program for a plan, if there is one, and may adapt the plan to it.
     pub(crate) program: &'a dyn Fn(&mut Plan) -> Option<Program>,
     pub(crate) purpose: Purpose,
-    pub(crate) run: Option<(Plan, Observed)>,
+    pub(crate) run: Option<(Plan, ObservedRun)>,
     /// What the patterns for logs have matched in that run.
     pub(crate) log_counts: Vec<PatternCount>,
 }
@@ -374,7 +374,11 @@ impl SavedCase {
     }
 
     /// Runs a plan. What violated something comes with its trace.
-    fn run(&self, plan: &mut Plan, runner: &mut PlanRunner<'_>) -> Result<Observed, CorpusError> {
+    fn run(
+        &self,
+        plan: &mut Plan,
+        runner: &mut PlanRunner<'_>,
+    ) -> Result<ObservedRun, CorpusError> {
         if plan.setup.test.is_some() {
             return Err(self.malformed(
                 &"this plan was made for the nodes of a Rust test: run it with Check::replay",
@@ -481,7 +485,7 @@ pub(crate) fn plain_result(outcome: Outcome, found: String) -> CaseVerdict {
 }
 
 /// The result of a run that has to be valid.
-pub(crate) fn result_of_run(observed: &Observed) -> CaseVerdict {
+pub(crate) fn result_of_run(observed: &ObservedRun) -> CaseVerdict {
     match observed.log_violation() {
         Some(violation) if !observed.judged.violates(None) => plain_result(
             Outcome::Violated,

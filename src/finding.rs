@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_campaign::{
-    Assumptions, Breach, FirstFailure, Observed, Reproduction, Subject, reproduce_and_shrink,
+    Assumptions, Breach, FirstFailure, ObservedRun, Reproduction, Subject, reproduce_and_shrink,
 };
 use sibcheck_reports::{kept_by_both, timeline};
 use sibcheck_results::Proof;
@@ -125,7 +125,13 @@ impl FindingHandler<'_> {
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.
-    fn announce(self, subject: &impl Subject, observed: &Observed, needs: &Assumptions, how: &str) {
+    fn announce(
+        self,
+        subject: &impl Subject,
+        observed: &ObservedRun,
+        needs: &Assumptions,
+        how: &str,
+    ) {
         let run = &observed.judged;
         let anomaly = run
             .told
@@ -153,8 +159,8 @@ impl FindingHandler<'_> {
 /// The notes on the smallest run of a failure, with those of its shrinking.
 fn notes(
     subject: &impl Subject,
-    first: &Observed,
-    observed: &Observed,
+    first: &ObservedRun,
+    observed: &ObservedRun,
     of_shrinking: Vec<String>,
 ) -> Vec<String> {
     let mut notes = timeline::notes(&*observed.judged.told, &observed.trace);

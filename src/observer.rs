@@ -3,7 +3,7 @@
 use std::{any::Any, path::PathBuf, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Observed, OnRun, Subject};
+use sibcheck_campaign::{ObservedRun, OnRun, Subject};
 #[cfg(feature = "programs")]
 use sibcheck_driver::program_under_test::Logging;
 use sibcheck_engine::Progress;
@@ -65,7 +65,7 @@ pub(crate) trait Observer: Sync {
 #[derive(Clone)]
 pub(crate) struct SavedRun<'a> {
     pub(crate) plan: Plan,
-    pub(crate) observed: &'a Observed,
+    pub(crate) observed: &'a ObservedRun,
 }
 
 impl<'a> SavedRun<'a> {
@@ -73,7 +73,7 @@ impl<'a> SavedRun<'a> {
     pub(crate) fn new(
         subject: &impl Subject,
         plan: &Plan,
-        observed: &'a Observed,
+        observed: &'a ObservedRun,
         assumes: &[Guarantee],
     ) -> Self {
         let mut plan = subject.with_setup(plan.clone());
@@ -114,7 +114,7 @@ impl<'a> SavedRuns<'a> {
         subject: &impl Subject,
         seed: u64,
         plan: &Plan,
-        observed: &'a Observed,
+        observed: &'a ObservedRun,
     ) -> Self {
         let run = SavedRun::new(subject, plan, observed, &[]);
         Self {

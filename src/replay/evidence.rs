@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::{outside, registry::lock, traceback};
-use sibcheck_campaign::Observed;
+use sibcheck_campaign::ObservedRun;
 use sibcheck_checkers::{AnyJudged, history::OpId};
 use sibcheck_reports::timeline;
 use sibcheck_results::{ReplayedRun, cases::CaseKind};
@@ -55,7 +55,7 @@ impl RunRecorder<'_> {
     pub(crate) fn record(
         self,
         path: &Path,
-        (plan, observed): &(Plan, Observed),
+        (plan, observed): &(Plan, ObservedRun),
         as_expected: bool,
     ) -> ReplayedRun {
         let mut run = ReplayedRun::default();
@@ -98,7 +98,7 @@ impl RunRecorder<'_> {
         run
     }
 
-    fn save(self, path: &Path, plan: &Plan, observed: &Observed) -> std::io::Result<PathBuf> {
+    fn save(self, path: &Path, plan: &Plan, observed: &ObservedRun) -> std::io::Result<PathBuf> {
         /// Keeps two workers from choosing the same folder.
         static SAVING: Mutex<()> = Mutex::new(());
         let path = path.canonicalize()?;

@@ -14,7 +14,7 @@ use std::{
 
 use sibcheck_base::outside;
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Observed, Purpose, RunError, Subject,
+    Assumptions, FirstFailure, ObservedRun, Purpose, RunError, Subject,
     kept::{self, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::Outcome;
@@ -87,7 +87,7 @@ pub(crate) struct Worker<'a> {
     /// Its interrupt ends the runs of programs.
     pub(crate) observer: &'a dyn Observer,
     /// The run of the current case, if it is a plan.
-    run: Option<(Plan, Observed)>,
+    run: Option<(Plan, ObservedRun)>,
     /// The labels of the latest failure of a plan or a history.
     labels: Vec<String>,
     /// What the report says of the runs so far.
@@ -307,7 +307,7 @@ impl<'a> Worker<'a> {
     /// preemption, or if it was saved under other rules.
     fn check_with_variations(&mut self, case: &ReplayCase<'_>) -> Result<CaseVerdict, Failure> {
         let result = self.check_file(case)?;
-        let is_fragile = |(plan, _): &mut (Plan, Observed)| {
+        let is_fragile = |(plan, _): &mut (Plan, ObservedRun)| {
             plan.setup.had_other_rules || plan.setup.preempts_threads && plan.violated.is_some()
         };
         let has_passed = result.outcome == Outcome::Valid;

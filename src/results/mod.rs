@@ -8,7 +8,7 @@ use std::{
 };
 
 use sibcheck_base::{files, outside};
-use sibcheck_campaign::{Observed, annotation, kept};
+use sibcheck_campaign::{ObservedRun, annotation, kept};
 
 use sibcheck_reports::{json, page, timeline};
 use sibcheck_results::exit::Failure;
@@ -131,8 +131,8 @@ fn files_of(SavedRun { plan, observed }: &SavedRun<'_>) -> io::Result<Vec<File>>
 }
 
 /// The files of a plan and its run.
-pub(crate) fn files_of_run(plan: &Plan, observed: &Observed) -> io::Result<Vec<File>> {
-    let Observed {
+pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Vec<File>> {
+    let ObservedRun {
         judged: run,
         trace,
         logs,

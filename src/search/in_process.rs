@@ -2,7 +2,9 @@
 
 use std::{path::Path, rc::Rc};
 
-use sibcheck_campaign::{CampaignState, Subject, kept::KeptPlan, schedule::Request, single_level};
+use sibcheck_campaign::{
+    CampaignState, Subject, kept::KeptPlan, schedule::ScheduleRequest, single_level,
+};
 use sibcheck_engine::{Engine, Progress, Shard, StopRule};
 use sibcheck_results::{CoverageRow, exit::Failure};
 use sibcheck_simulator::{
@@ -85,7 +87,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
         };
         let levels = single_level(shape.faults.clone(), shape.bursts);
         let campaign = CampaignState::new(shape.clone(), levels, job.first_seed(0));
-        let mut request = Request::default();
+        let mut request = ScheduleRequest::default();
         request.policy = job.policy();
         request.runs.extend(self.runs);
         Plans::begin(self.context, rule, under_test, campaign, request, kept)

@@ -5,7 +5,7 @@ use std::path::Path;
 use sibcheck_base::outside;
 use sibcheck_campaign::{
     RunError, Subject,
-    kept::{Declared, KeptFailure, KeptPlan},
+    kept::{DeclaredBounds, KeptFailure, KeptPlan},
 };
 use sibcheck_checkers::history::Status;
 use sibcheck_engine::{KeptCase, Mode, Replay};
@@ -35,12 +35,12 @@ pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failur
 }
 
 /// What a job declares of a subject with these bounds. A Rust test declares all of them.
-pub(super) fn declared(job: &Job, shape: &Shape) -> Declared {
-    let all = Declared::of_bounds(shape);
+pub(super) fn declared(job: &Job, shape: &Shape) -> DeclaredBounds {
+    let all = DeclaredBounds::of_bounds(shape);
     #[cfg(feature = "programs")]
     if !job.policy().has_own_cases {
         let options = &job.options;
-        return Declared {
+        return DeclaredBounds {
             nodes: options.nodes,
             claim: options.claim.and(all.claim),
             replica_monotonic: options.replica_monotonic,
@@ -95,7 +95,7 @@ pub(super) struct KeptPlans<'a, S> {
     pub(super) cases: Vec<KeptCase>,
     pub(super) subject_for: SubjectFor<'a, S>,
     /// What they must not exceed. `None` if a profile says that all of them are the subject's own.
-    pub(super) declared: Option<Declared>,
+    pub(super) declared: Option<DeclaredBounds>,
     /// The flags with which `replay` runs them, each after a space.
     pub(super) flags: String,
 }

@@ -7,8 +7,8 @@ use sibcheck_base::{
     outside::{self, Outside},
 };
 use sibcheck_campaign::{
-    Assumptions, Breach, CampaignState, FirstFailure, Origin, Search, Subject, kept,
-    schedule::{Request, Sizes},
+    Assumptions, Breach, CampaignState, FailureOrigin, FirstFailure, Search, Subject, kept,
+    schedule::{ScheduleRequest, Sizes},
 };
 use sibcheck_engine::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
@@ -64,7 +64,7 @@ impl<'a, S: Subject> Plans<'a, S> {
         rule: &StopRule,
         under_test: NamedSubject<S>,
         campaign: CampaignState,
-        mut request: Request,
+        mut request: ScheduleRequest,
         mut kept: KeptPlans<'a, S>,
     ) -> Result<Engine<Self>, Failure> {
         let job = context.job;
@@ -346,7 +346,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             match &self.search.origin {
                 // No seed alone gives the plans of an open search, nor those that follow from earlier runs.
                 _ if !job.policy().plans_runs => first.command = job.to_string(),
-                Some(Origin {
+                Some(FailureOrigin {
                     bounds: None, runs, ..
                 }) => {
                     first.command = Job {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, rc::Rc};
 
-use sibcheck_campaign::schedule::{Request, SMALL_RUN};
+use sibcheck_campaign::schedule::{SMALL_RUN, ScheduleRequest};
 use sibcheck_driver::{
     driver::{ProbeDeaths, Program, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
@@ -51,7 +51,7 @@ pub(crate) struct PreparedProgram {
     pub(crate) facts: Facts,
     pub(crate) details: Draft,
     /// The part of a search's request that follows from the program.
-    pub(crate) request: Request,
+    pub(crate) request: ScheduleRequest,
 }
 
 impl Draft {

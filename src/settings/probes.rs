@@ -8,11 +8,11 @@ use std::{
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::{
     Breach,
-    schedule::{Request, Sizes},
+    schedule::{ScheduleRequest, Sizes},
 };
 use sibcheck_checkers::Claim;
 use sibcheck_driver::{
-    driver::{Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Undetected, Vocabulary},
+    driver::{DetectionError, Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Vocabulary},
     program_under_test::{
         Experiment, LogChecks, Logging, may_follow_leader, settle_real_time, settle_time,
     },
@@ -150,8 +150,8 @@ impl Probes {
             is_cheap && options.node_names.is_none(),
         );
         let mut found = found.map_err(|undetected| match undetected {
-            Undetected::Failed(failure) => SettingsError::Failed(Breach::Node(failure)),
-            Undetected::NotJudged(why) => SettingsError::Usage(why.to_string()),
+            DetectionError::Failed(failure) => SettingsError::Failed(Breach::Node(failure)),
+            DetectionError::NotJudged(why) => SettingsError::Usage(why.to_string()),
         })?;
         if is_cheap {
             prober.add_tasks(&mut found);
@@ -389,7 +389,7 @@ impl Probes {
         }
         let settings = Settings::new(&facts, dialect, policy)?;
         subject.set_recovery_check(settings.checks_recovery);
-        let mut request = Request::default();
+        let mut request = ScheduleRequest::default();
         request.policy = policy;
         request.runs.extend(policy.is_small.then_some(1));
         request.replaces_disks = settings.replaces_disks;

@@ -1,7 +1,7 @@
 //! A cluster of a user's own nodes as the subject of a campaign.
 
 use sibcheck_campaign::{
-    Observed, Planner, Purpose, RunError, Subject, SubjectCapabilities, check_run,
+    ObservedRun, Planner, Purpose, RunError, Subject, SubjectCapabilities, check_run,
 };
 use sibcheck_simulator::{
     nodes::{InProcess, Serves},
@@ -19,7 +19,7 @@ pub(crate) struct TestCluster {
     /// A built-in store of the same kind, from which plans get their usual size and faults.
     like: Store,
     test: String,
-    run: fn(Store, &Plan, Purpose) -> Result<Observed, RunError>,
+    run: fn(Store, &Plan, Purpose) -> Result<ObservedRun, RunError>,
 }
 
 impl TestCluster {
@@ -37,10 +37,10 @@ fn run<W: Workload, N: Serves<W>>(
     like: Store,
     plan: &Plan,
     purpose: Purpose,
-) -> Result<Observed, RunError> {
+) -> Result<ObservedRun, RunError> {
     let nodes = || InProcess::<W, N>::of_store(like, plan);
     let run = || check_run::<W>(plan, runner::drive(plan, &mut nodes()));
-    Observed::in_process(purpose, run, || {
+    ObservedRun::in_process(purpose, run, || {
         let (recorded, trace) = runner::drive_traced(plan, &mut nodes());
         Ok((check_run::<W>(plan, recorded)?, trace))
     })
@@ -80,7 +80,7 @@ impl Subject for TestCluster {
         purpose: Purpose,
         _: u64,
         (): &(),
-    ) -> Result<(Observed, ()), RunError> {
+    ) -> Result<(ObservedRun, ()), RunError> {
         Ok(((self.run)(self.like, plan, purpose)?, ()))
     }
 }

@@ -55,7 +55,7 @@ pub use tally::Tally;
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_campaign::{Assumptions, Observed, Purpose, Subject, kept::UNTESTED_PATTERN};
+use sibcheck_campaign::{Assumptions, ObservedRun, Purpose, Subject, kept::UNTESTED_PATTERN};
 use sibcheck_checkers::AnyJudged;
 use sibcheck_engine::rust_test::{Folders, test_name};
 use sibcheck_importers::verify::{self, Claimed};
@@ -334,7 +334,13 @@ impl Check {
     }
 
     /// Saves and describes a failing run. The number tells its files from those of other runs.
-    fn problem(&self, subject: &str, number: u64, mut plan: Plan, observed: &Observed) -> Problem {
+    fn problem(
+        &self,
+        subject: &str,
+        number: u64,
+        mut plan: Plan,
+        observed: &ObservedRun,
+    ) -> Problem {
         let mut text = verdict(&*observed.judged.told);
         if let Some(breach) = &observed.breach {
             let is_of_logs = observed.is_violation() && !observed.judged.violates(None);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
     CampaignState, CheckedRun, FirstFailure, Planner as _, Purpose, Search, Subject, Tally,
-    reproduce_and_shrink, schedule::Request, single_level,
+    reproduce_and_shrink, schedule::ScheduleRequest, single_level,
 };
 use sibcheck_checkers::{History, history::Action};
 use sibcheck_engine::StopRule;
@@ -24,7 +24,7 @@ pub(crate) fn until_failure(
     runs: u64,
     jobs: usize,
 ) -> (Search, Option<FirstFailure>) {
-    let mut request = Request::default();
+    let mut request = ScheduleRequest::default();
     request.runs.push(runs);
     let rule = StopRule::until_finding(Interrupt::default());
     let mut search = Search::new(subject, campaign, request, rule, jobs);

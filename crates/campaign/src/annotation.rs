@@ -11,7 +11,7 @@ const PREFIX: &str = r#"{"annotation":"#;
 /// What the text of an annotation is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
+pub enum AnnotationKind {
     /// A line of the node's stderr.
     Log,
     /// A message in JSON that a starting node got outside the simulated network.
@@ -29,7 +29,7 @@ pub enum Kind {
 pub struct Annotation {
     /// What its text is.
     #[serde(rename = "annotation")]
-    pub kind: Kind,
+    pub kind: AnnotationKind,
     /// The time since the clients began. It is negative during the first start of the nodes.
     pub ns: i64,
     /// The node's name.
@@ -56,7 +56,7 @@ impl Annotation {
 }
 
 /// The annotations of one kind in a trace.
-pub fn of_kind(trace: &str, kind: Kind) -> impl Iterator<Item = Annotation> {
+pub fn of_kind(trace: &str, kind: AnnotationKind) -> impl Iterator<Item = Annotation> {
     let prefix = format!("{PREFIX}{}", serde_json::json!(kind));
     trace
         .lines()

@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     simulation::FaultName,
 };
 
-use super::{Observed, Purpose, RunError, Subject};
+use super::{ObservedRun, Purpose, RunError, Subject};
 
 /// What plans demand of a subject although it was neither declared nor observed.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,7 @@ impl Assumptions {
         subject: &impl Subject,
         plan: &mut Plan,
         purpose: Purpose,
-    ) -> Result<Observed, RunError> {
+    ) -> Result<ObservedRun, RunError> {
         let mut observed = subject.run(plan, purpose)?;
         let mut needs = Self::of_saved(std::mem::take(&mut plan.setup.assumes));
         if observed.is_finding() {
@@ -71,7 +71,7 @@ impl Assumptions {
         &self,
         subject: &impl Subject,
         plan: &mut Plan,
-        observed: &mut Observed,
+        observed: &mut ObservedRun,
     ) -> Self {
         let mut needed = Self {
             guarantees: self.used_by(plan),
@@ -88,7 +88,7 @@ impl Assumptions {
 
     /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder
     /// one, which is no more certain.
-    pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut Observed) {
+    pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
         let assumes_recovery = self.guarantees.contains(&Guarantee::Recovery);
         self.guarantees
             .retain(|guarantee| *guarantee != Guarantee::Recovery);
@@ -99,7 +99,7 @@ impl Assumptions {
     }
 
     /// Does that for the faults and the claim.
-    fn narrow_plan(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut Observed) {
+    fn narrow_plan(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
         let is_claim = |guarantee: &Guarantee| *guarantee == Guarantee::Quorum;
         if !self.guarantees.iter().all(is_claim) {
             let mut certain = plan.clone();
@@ -112,7 +112,7 @@ impl Assumptions {
                 subject.run(&certain, Purpose::Repeat).ok()
             };
             let used = self.used_by(plan);
-            let is_alike = |run: &Observed| {
+            let is_alike = |run: &ObservedRun| {
                 run.is_finding() && (observed.lacks_recovery() || !run.lacks_recovery())
             };
             if let Some(run) = run.filter(is_alike) {
@@ -127,11 +127,11 @@ impl Assumptions {
                 claim: Claim::Eventual,
                 ..plan.clone()
             };
-            let run = observed.judged.against(&weaker).map(|run| Observed {
+            let run = observed.judged.against(&weaker).map(|run| ObservedRun {
                 judged: run,
                 ..observed.clone()
             });
-            if let Some(run) = run.filter(Observed::is_finding) {
+            if let Some(run) = run.filter(ObservedRun::is_finding) {
                 (*plan, *observed) = (weaker, run);
                 self.guarantees.retain(|guarantee| !is_claim(guarantee));
             }

@@ -14,7 +14,9 @@ use sibcheck_simulator::{
     simulation::FaultName,
 };
 
-use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, RunError, Subject};
+use super::{
+    Assumptions, CheckedRun, FirstFailure, ObservedRun, Purpose, Repeats, RunError, Subject,
+};
 
 pub use crate::failure::NODE_FAILURE;
 
@@ -40,7 +42,7 @@ pub fn invariants(checked: &dyn AnyJudged) -> Vec<String> {
 }
 
 /// The identity of a failing run that needs no guess.
-pub fn identity(observed: &Observed) -> Identity {
+pub fn identity(observed: &ObservedRun) -> Identity {
     let checked = &*observed.judged.told;
     let mut causes = anomalies(checked);
     let mut labels = invariants(checked);
@@ -67,7 +69,7 @@ pub fn identity(observed: &Observed) -> Identity {
 
 /// The most that a subject is declared to promise. `None` leaves a part to each kept plan.
 #[derive(Clone, Debug, Default)]
-pub struct Declared {
+pub struct DeclaredBounds {
     /// The number of nodes.
     pub nodes: Option<u32>,
     /// The claim.
@@ -78,7 +80,7 @@ pub struct Declared {
     pub faults: Option<Vec<FaultName>>,
 }
 
-impl Declared {
+impl DeclaredBounds {
     /// The declaration of exactly these bounds.
     pub fn of_bounds(shape: &Shape) -> Self {
         Self {
@@ -174,7 +176,7 @@ pub struct Reliability {
 type Variant = (Option<String>, Plan);
 
 /// A run of a variant. Its plan has only the assumptions that a failure needs.
-type VariantRun = (Variant, Observed);
+type VariantRun = (Variant, ObservedRun);
 
 /// Whether a run has failed without an undeclared promise.
 fn has_failed(((_, plan), observed): &VariantRun) -> bool {
@@ -201,7 +203,7 @@ impl KeptPlan {
     /// itself does.
     pub fn restrict<F>(
         &mut self,
-        declared: &Declared,
+        declared: &DeclaredBounds,
         on_left_out: impl FnOnce(String),
     ) -> Option<Replay<F>> {
         if let Some(why) = declared.excess_of(&self.plan) {

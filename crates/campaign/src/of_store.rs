@@ -9,7 +9,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    CheckedRun, Observed, Planner, Purpose, RunError, Subject, SubjectCapabilities, check_run,
+    CheckedRun, ObservedRun, Planner, Purpose, RunError, Subject, SubjectCapabilities, check_run,
 };
 
 /// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
@@ -64,9 +64,9 @@ impl Subject for StoreUnderTest {
         purpose: Purpose,
         _number: u64,
         (): &(),
-    ) -> Result<(Observed, ()), RunError> {
+    ) -> Result<(ObservedRun, ()), RunError> {
         let run = || Ok(run_and_check(*self, plan, false)?.0);
-        let observed = Observed::in_process(purpose, run, || run_and_check(*self, plan, true))?;
+        let observed = ObservedRun::in_process(purpose, run, || run_and_check(*self, plan, true))?;
         Ok((observed, ()))
     }
 
@@ -75,10 +75,10 @@ impl Subject for StoreUnderTest {
         plan: &Plan,
         _number: u64,
         (): &(),
-    ) -> Result<(Observed, (), Behaviours), RunError> {
+    ) -> Result<(ObservedRun, (), Behaviours), RunError> {
         let (recorded, behaviours) = explore(*self, plan);
         let traced = || run_and_check(*self, plan, true);
-        let observed = Observed::in_process(Purpose::Search, || check(plan, recorded), traced)?;
+        let observed = ObservedRun::in_process(Purpose::Search, || check(plan, recorded), traced)?;
         Ok((observed, (), behaviours))
     }
 }

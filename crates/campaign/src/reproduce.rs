@@ -13,7 +13,7 @@ use sibcheck_simulator::{
     simulation::{FaultKind, FaultName, Nanos},
 };
 
-use super::{FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject};
+use super::{FirstFailure, MAX_SHRINK_TIME, ObservedRun, Purpose, RunError, ShrinkLimit, Subject};
 use crate::{Breach, FailureKind, NodeFailure, annotation::events};
 
 /// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
@@ -60,7 +60,7 @@ pub(super) enum Finding<'a> {
 }
 
 impl<'a> Finding<'a> {
-    pub(super) fn of(observed: &'a Observed) -> Option<Self> {
+    pub(super) fn of(observed: &'a ObservedRun) -> Option<Self> {
         if observed.judged.violates(None) {
             return Some(Self::Violation(observed.judged.gravest()));
         }
@@ -72,7 +72,7 @@ impl<'a> Finding<'a> {
     }
 
     /// Whether another plan may have another result.
-    fn depends_on_plan(self, observed: &Observed) -> bool {
+    fn depends_on_plan(self, observed: &ObservedRun) -> bool {
         match self {
             Self::Violation(_) | Self::Log(_) | Self::NoRecovery => true,
             Self::Failure(_) => !observed.fails_whatever_is_asked(),
@@ -95,7 +95,7 @@ impl<'a> Finding<'a> {
         plan
     }
 
-    pub(super) fn occurs_in(self, observed: &Observed) -> bool {
+    pub(super) fn occurs_in(self, observed: &ObservedRun) -> bool {
         match self {
             Self::Violation(invariant) => observed.judged.violates(invariant),
             Self::Failure(kind) => observed.node_failure().map(NodeFailure::kind) == Some(kind),
@@ -107,7 +107,7 @@ impl<'a> Finding<'a> {
     }
 
     /// Derives shrink hints from a run. Returns `None` if the finding does not occur in it.
-    fn shrink_hints(self, plan: &Plan, observed: &Observed) -> Option<ShrinkHints> {
+    fn shrink_hints(self, plan: &Plan, observed: &ObservedRun) -> Option<ShrinkHints> {
         if !self.occurs_in(observed) {
             return None;
         }
@@ -123,7 +123,7 @@ impl<'a> Finding<'a> {
 }
 
 /// The sets of the last steps that began before a node failed: one, two, four and so on.
-fn last_steps(observed: &Observed) -> Vec<BTreeSet<Position>> {
+fn last_steps(observed: &ObservedRun) -> Vec<BTreeSet<Position>> {
     let begun = &observed.judged.run.steps;
     let counts = std::iter::successors(Some(1), |count| Some(count * 2));
     let counts = counts.take_while(|count| *count < begun.len());
@@ -137,7 +137,7 @@ fn last_steps(observed: &Observed) -> Vec<BTreeSet<Position>> {
 #[derive(Debug, Default)]
 pub struct Reproduction {
     /// The smallest plan that reproduces the finding, and its run.
-    pub smallest: Option<(Plan, Observed)>,
+    pub smallest: Option<(Plan, ObservedRun)>,
     /// The number of smaller plans tried.
     pub tries: u64,
     /// How often the finding occurred, unless every run was the same.
@@ -240,7 +240,7 @@ pub fn reproduce_and_shrink<S: Subject>(
 
 /// The plan with each leader fault replaced by the fault of the node that it hit. Real servers elect another leader in each
 /// run, while clients keep their nodes.
-fn with_fixed_targets(plan: &Plan, observed: &Observed) -> Plan {
+fn with_fixed_targets(plan: &Plan, observed: &ObservedRun) -> Plan {
     let mut plan = plan.clone();
     for (fault, record) in plan.faults.iter_mut().zip(&observed.judged.run.faults) {
         let FaultKind::Leader(kind) = fault.what else {
@@ -300,7 +300,7 @@ impl<S: Subject> Reproducer<'_, S> {
     }
 
     /// Runs a plan, and returns the run if it reproduces the finding.
-    fn run(&mut self, plan: &Plan) -> Option<Observed> {
+    fn run(&mut self, plan: &Plan) -> Option<ObservedRun> {
         if self.interrupt.is_raised() {
             return None;
         }
@@ -340,8 +340,8 @@ impl<S: Subject> Reproducer<'_, S> {
 
     /// Runs a plan several times, but starts no run after `limit`. Returns a run that reproduces the finding, if there was
     /// one, and how often the finding occurred, unless every run was the same.
-    fn replay(&mut self, plan: &Plan, limit: Duration) -> (Option<Observed>, Option<Repeats>) {
-        let mut reproduction: Option<Observed> = None;
+    fn replay(&mut self, plan: &Plan, limit: Duration) -> (Option<ObservedRun>, Option<Repeats>) {
+        let mut reproduction: Option<ObservedRun> = None;
         let (mut failed, mut runs, mut identical) = (0, 0, true);
         let watch = Stopwatch::start();
         let limit = if self.finding.is_worth_many_runs() {
@@ -380,10 +380,10 @@ impl<S: Subject> Reproducer<'_, S> {
     /// the finding, with its run.
     fn shrink(
         &mut self,
-        (plan, first): (&Plan, &Observed),
+        (plan, first): (&Plan, &ObservedRun),
         shrink_for: Option<Duration>,
         progress: &mut dyn FnMut(u64, usize),
-    ) -> (Shrunk, Option<(Plan, Observed)>) {
+    ) -> (Shrunk, Option<(Plan, ObservedRun)>) {
         let Self {
             subject,
             finding,
@@ -428,7 +428,7 @@ fn shrink<S: Subject>(
     (plan, first): (Plan, &ShrinkHints),
     threads: usize,
     mut should_continue: impl FnMut(u64, &Plan) -> bool,
-) -> (Shrunk, Option<(Plan, Observed)>) {
+) -> (Shrunk, Option<(Plan, ObservedRun)>) {
     let nodes = plan.nodes;
     let execute = |(): &mut (), smaller: &Plan| {
         // A smaller cluster has not promised to survive as many crashes.
@@ -446,7 +446,7 @@ fn shrink<S: Subject>(
         Some((finding.shrink_hints(smaller, &observed)?, observed))
     };
     let mut shrinker = Shrinker::on(subject.capabilities().network, plan, first);
-    let mut smallest: Option<(Plan, Observed)> = None;
+    let mut smallest: Option<(Plan, ObservedRun)> = None;
     let mut tries = 0;
     while tries < MAX_SHRINK_ATTEMPTS
         && should_continue(tries, shrinker.best())

@@ -68,7 +68,7 @@ pub trait Subject: Planner + Sync {
         purpose: Purpose,
         number: u64,
         known: &Self::Facts,
-    ) -> Result<(Observed, Self::Facts), RunError>;
+    ) -> Result<(ObservedRun, Self::Facts), RunError>;
 
     /// Like [`Subject::attempt`] for a search, but also returns the behaviours of the nodes.
     ///
@@ -80,7 +80,7 @@ pub trait Subject: Planner + Sync {
         plan: &Plan,
         number: u64,
         known: &Self::Facts,
-    ) -> Result<(Observed, Self::Facts, Behaviours), RunError> {
+    ) -> Result<(ObservedRun, Self::Facts, Behaviours), RunError> {
         let (observed, learned) = self.attempt(plan, Purpose::Search, number, known)?;
         Ok((observed, learned, Behaviours::default()))
     }
@@ -97,7 +97,7 @@ pub trait Subject: Planner + Sync {
         _time: Time,
         number: u64,
         known: &Self::Facts,
-    ) -> Result<Option<(Observed, Self::Facts)>, RunError> {
+    ) -> Result<Option<(ObservedRun, Self::Facts)>, RunError> {
         self.attempt(plan, Purpose::Search, number, known).map(Some)
     }
 
@@ -117,7 +117,7 @@ pub trait Subject: Planner + Sync {
     fn watch(&self, _plan: Plan) {}
 
     /// Takes that run, if it has been kept.
-    fn take_watched(&self) -> Option<Observed> {
+    fn take_watched(&self) -> Option<ObservedRun> {
         None
     }
 
@@ -129,7 +129,7 @@ pub trait Subject: Planner + Sync {
     /// # Errors
     ///
     /// As [`Subject::attempt`].
-    fn run(&self, plan: &Plan, purpose: Purpose) -> Result<Observed, RunError> {
+    fn run(&self, plan: &Plan, purpose: Purpose) -> Result<ObservedRun, RunError> {
         let (observed, learned) = self.attempt(plan, purpose, self.next_run(), &self.known())?;
         self.learn(learned);
         Ok(observed)
@@ -161,7 +161,7 @@ pub enum Purpose {
 
 /// A checked run, with its trace and logs if they were kept.
 #[derive(Clone, Debug)]
-pub struct Observed {
+pub struct ObservedRun {
     /// The run and its verdict. If a node failed, they cover what was recorded until then.
     pub judged: CheckedRun,
     /// The trace: a JSON object for each message, one per line.
@@ -172,7 +172,7 @@ pub struct Observed {
     pub breach: Option<Breach>,
 }
 
-impl Observed {
+impl ObservedRun {
     /// Executes a deterministic run of in-process nodes. Writing a trace takes time, so it is left to a second run of
     /// the few plans that need one.
     ///
@@ -255,7 +255,7 @@ pub struct FirstFailure {
     /// Its plan.
     pub plan: Plan,
     /// The run.
-    pub observed: Observed,
+    pub observed: ObservedRun,
     /// The command line that reproduces only this run.
     pub command: String,
 }

@@ -42,11 +42,11 @@ pub use files::locate;
 pub use guardian::{GUARDIAN_COMMAND, Guardian, run_guardian};
 pub use idle::supported;
 pub use lines::{
-    Limits, Line, MAX_BYTES_PER_BURST, MAX_BYTES_PER_RUN, MAX_LINE_BYTES, MAX_LINES_PER_BURST,
-    MAX_LINES_PER_RUN, Storm,
+    Limits, MAX_BYTES_PER_BURST, MAX_BYTES_PER_RUN, MAX_LINE_BYTES, MAX_LINES_PER_BURST,
+    MAX_LINES_PER_RUN, StdoutLine, Storm,
 };
 pub use namespaces::{NAMESPACE_COMMAND, Namespaces, run_namespace_helper};
-pub use running::{Ended, Process, await_any, await_startup};
+pub use running::{Process, Termination, await_any, await_startup};
 pub use tracer::{Leaks, Tracing};
 pub use tracer::{addresses_stay_random, forced_steps};
 pub use {
@@ -115,14 +115,14 @@ pub enum Idle {
     /// or an external event occurs.
     Reached,
     /// The program did not become idle within the idle timeout. All output so far was returned.
-    Never(Unsettled),
+    Never(NotIdleReason),
     /// The program is paused by [`Process::pause`]. It reads the line after [`Process::resume`].
     Paused,
 }
 
 /// Why a program did not become idle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unsettled {
+pub enum NotIdleReason {
     /// A thread kept running or waiting for a disk, or output kept coming.
     Running,
     /// Every thread sleeps, but input was left unread.

@@ -25,7 +25,7 @@ pub const MAX_BYTES_PER_BURST: u64 = 128 << 20;
 
 /// One line of a program's stdout.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Line {
+pub struct StdoutLine {
     /// Its number in the program's output, from 1.
     pub number: u64,
     /// Its content without the line ending.
@@ -137,7 +137,7 @@ impl LineSplitter {
 
     /// Adds output that was read. On an error the current line and the rest of the chunk are dropped, since the program
     /// will be killed.
-    pub(super) fn push(&mut self, chunk: &[u8], out: &mut Vec<Line>) -> Result<(), Storm> {
+    pub(super) fn push(&mut self, chunk: &[u8], out: &mut Vec<StdoutLine>) -> Result<(), Storm> {
         let result = self.split(chunk, out);
         if result.is_err() {
             self.partial = Vec::new();
@@ -145,7 +145,7 @@ impl LineSplitter {
         result
     }
 
-    fn split(&mut self, mut chunk: &[u8], out: &mut Vec<Line>) -> Result<(), Storm> {
+    fn split(&mut self, mut chunk: &[u8], out: &mut Vec<StdoutLine>) -> Result<(), Storm> {
         self.bytes += chunk.len() as u64;
         if self.expects_line_ending && !chunk.is_empty() {
             self.expects_line_ending = false;
@@ -185,22 +185,22 @@ impl LineSplitter {
 
     /// Returns the incomplete line as a line. A line ending that comes later does not start another
     /// line.
-    pub(super) fn take_unfinished(&mut self, out: &mut Vec<Line>) {
+    pub(super) fn take_unfinished(&mut self, out: &mut Vec<StdoutLine>) {
         self.expects_line_ending = !self.partial.is_empty();
         self.finish(out);
     }
 
     /// Returns the incomplete line as the last one, since the output has ended.
-    pub(super) fn finish(&mut self, out: &mut Vec<Line>) {
+    pub(super) fn finish(&mut self, out: &mut Vec<StdoutLine>) {
         if !self.partial.is_empty() {
             let bytes = mem::take(&mut self.partial);
             self.emit(bytes, false, out);
         }
     }
 
-    fn emit(&mut self, bytes: Vec<u8>, ended: bool, out: &mut Vec<Line>) {
+    fn emit(&mut self, bytes: Vec<u8>, ended: bool, out: &mut Vec<StdoutLine>) {
         self.count += 1;
-        out.push(Line {
+        out.push(StdoutLine {
             number: self.count,
             bytes,
             ended,

@@ -22,8 +22,8 @@ use rustix::{
 };
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_process::{
-    Ended, ExternalError, Idle, Launch, Limits, Line, Process, Storm, Unsettled, WaitOutcome,
-    supported,
+    ExternalError, Idle, Launch, Limits, NotIdleReason, Process, StdoutLine, Storm, Termination,
+    WaitOutcome, supported,
 };
 
 const SOON: Duration = Duration::from_secs(10);
@@ -64,7 +64,7 @@ impl Drop for Scratch {
 
 struct TestProcess {
     process: Process,
-    out: Vec<Line>,
+    out: Vec<StdoutLine>,
     scratch: Scratch,
 }
 
@@ -401,14 +401,14 @@ fn input_that_is_never_read_is_reported() {
     };
     node.process.set_patience(Duration::from_millis(50));
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
-    assert_eq!(idle, Idle::Never(Unsettled::InputUnread));
+    assert_eq!(idle, Idle::Never(NotIdleReason::InputUnread));
     let large = "y".repeat(1_000_000);
     for _ in 0..3 {
         let idle = node
             .process
             .deliver(&large, &mut node.out)
             .expect("deliver");
-        assert_eq!(idle, Idle::Never(Unsettled::InputUnread));
+        assert_eq!(idle, Idle::Never(NotIdleReason::InputUnread));
     }
 }
 
@@ -652,7 +652,7 @@ fn a_spinning_thread_is_recognised_and_its_answers_still_come() {
         .expect("deliver");
     let start = Instant::now();
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
-    assert_eq!(idle, Idle::Never(Unsettled::Running));
+    assert_eq!(idle, Idle::Never(NotIdleReason::Running));
     assert!(start.elapsed() >= Duration::from_millis(100));
     assert!(start.elapsed() < SOON);
     assert_eq!(node.texts(), ["x"]);
@@ -699,7 +699,7 @@ fn a_storm_within_the_limits_ends_at_the_timeout() {
     };
     node.process.set_patience(Duration::from_millis(50));
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
-    assert_eq!(idle, Idle::Never(Unsettled::Running));
+    assert_eq!(idle, Idle::Never(NotIdleReason::Running));
     assert!(!node.out.is_empty());
 }
 
@@ -811,7 +811,8 @@ fn stopping_is_graceful_then_not() {
         return;
     };
     let start = Instant::now();
-    let Ended { status, killed } = node.process.stop(Duration::from_millis(50), &mut node.out);
+    let Termination { status, killed } =
+        node.process.stop(Duration::from_millis(50), &mut node.out);
     assert!(killed && status.is_some_and(|status| status.code().is_none()));
     assert!(start.elapsed() < Duration::from_secs(3));
 }

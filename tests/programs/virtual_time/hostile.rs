@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use sibcheck_process::Unsettled;
+use sibcheck_process::NotIdleReason;
 
 use std::process::Command;
 
@@ -97,7 +97,7 @@ fn what_is_never_idle_is_waited_for_until_the_timeout() {
         let settled = traced.process.settle(&mut traced.out);
         let waited = began.elapsed();
         assert!(
-            matches!(settled, Ok(Idle::Never(Unsettled::Running))),
+            matches!(settled, Ok(Idle::Never(NotIdleReason::Running))),
             "{row}: {settled:?}"
         );
         // The wait may be longer if other tests slow it down.

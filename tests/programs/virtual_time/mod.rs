@@ -19,7 +19,9 @@ use std::{
 use crate::support::{compiled, empty_folder, have};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_process::{ExternalError, Idle, Launch, Leaks, Line, Process, SpawnOptions, Tracing};
+use sibcheck_process::{
+    ExternalError, Idle, Launch, Leaks, Process, SpawnOptions, StdoutLine, Tracing,
+};
 use sibcheck_simulator::simulation::NodeClock;
 
 const MILLIS: u64 = 1_000_000;
@@ -33,7 +35,7 @@ const TICK: Duration = Duration::from_micros(1);
 /// A traced program, and the folder of its test.
 struct TracedProgram {
     process: Process,
-    out: Vec<Line>,
+    out: Vec<StdoutLine>,
     folder: PathBuf,
 }
 

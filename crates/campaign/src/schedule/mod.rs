@@ -17,7 +17,7 @@ mod source_input;
 pub(crate) mod sources;
 
 pub use plan_pool::PlanPool;
-pub use request::Request;
+pub use request::ScheduleRequest;
 pub use sizes::{SMALL_RUN, Sizes};
 
 use std::{collections::VecDeque, time::Duration};
@@ -94,7 +94,7 @@ pub(crate) struct Task {
 
 impl Task {
     /// Takes its plan, or generates it.
-    pub(crate) fn take_plan(&mut self, subject: &impl Subject, request: &Request) -> Plan {
+    pub(crate) fn take_plan(&mut self, subject: &impl Subject, request: &ScheduleRequest) -> Plan {
         self.plan.take().unwrap_or_else(|| {
             let seed = self
                 .seed
@@ -111,7 +111,7 @@ impl Task {
 
 /// How far the sequence has been queued.
 pub(crate) struct Schedule {
-    pub(crate) request: Request,
+    pub(crate) request: ScheduleRequest,
     pub(crate) campaign: CampaignState,
     /// The queued runs that have not started.
     pub(crate) queue: VecDeque<Task>,
@@ -134,7 +134,7 @@ impl Schedule {
     pub(crate) fn new(
         subject: &impl Subject,
         campaign: CampaignState,
-        mut request: Request,
+        mut request: ScheduleRequest,
         has_time: bool,
     ) -> Self {
         request.has_long_runs = subject.capabilities().has_long_runs();
@@ -304,7 +304,7 @@ impl Schedule {
 
     /// The run of a level with this number.
     pub(crate) fn level_task(&self, subject: &impl Subject, level: usize, number: u64) -> Task {
-        let Request { policy, sizes, .. } = self.request;
+        let ScheduleRequest { policy, sizes, .. } = self.request;
         // A single round has to vary the workload, too.
         let offset = if policy.is_small {
             level as u64

@@ -16,7 +16,7 @@ pub(super) const FIRST_ROUNDS: u64 = 4;
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Request {
+pub struct ScheduleRequest {
     /// That of the command, or of its small runs.
     pub policy: Policy,
     /// The number of counted runs at each fault level; the last one applies to all that follow. Empty if only time limits them.
@@ -39,7 +39,7 @@ pub struct Request {
     pub(super) has_long_runs: bool,
 }
 
-impl Request {
+impl ScheduleRequest {
     /// The rounds of its shard. A round has one run at each level.
     pub fn rounds(&self) -> Range<u64> {
         self.shard
@@ -120,10 +120,10 @@ mod tests {
     #[test]
     fn an_open_search_delays_all_but_scenarios_and_its_first_races() {
         let delays = |policy, follows_virtual_dialect| {
-            let request = Request {
+            let request = ScheduleRequest {
                 policy,
                 follows_virtual_dialect,
-                ..Request::default()
+                ..ScheduleRequest::default()
             };
             [SourceKind::Scenario, SourceKind::Race, SourceKind::Aimed]
                 .map(|kind| request.delay(kind))

@@ -7,7 +7,7 @@ use sibcheck_simulator::{
     simulation::{FaultName, Purpose, Random},
 };
 
-use super::{plan_pool::PlanPool, request::Request};
+use super::{plan_pool::PlanPool, request::ScheduleRequest};
 use crate::{ObservedFeatures, Planner, SubjectCapabilities};
 
 /// The input of one call of a source.
@@ -15,7 +15,7 @@ pub(super) struct SourceInput<'a> {
     pub(super) subject: &'a dyn Planner,
     pub(super) capabilities: SubjectCapabilities,
     pub(super) features: ObservedFeatures,
-    pub(super) request: &'a Request,
+    pub(super) request: &'a ScheduleRequest,
     pub(super) pool: &'a PlanPool,
     /// The bounds of the highest fault level.
     pub(super) bounds: &'a Shape,

@@ -11,8 +11,8 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    FaultLevel, Observed, Purpose, RunError, Subject, Tally,
-    schedule::{Request, Supplier, Task, kind::SourceKind, plan_pool::add_outcomes},
+    FaultLevel, ObservedRun, Purpose, RunError, Subject, Tally,
+    schedule::{ScheduleRequest, Supplier, Task, kind::SourceKind, plan_pool::add_outcomes},
 };
 
 /// A task and what came of it.
@@ -35,7 +35,7 @@ pub(super) struct RunSummary<S: Subject> {
     pub(super) behaviours: Option<Behaviours>,
     pub(super) shortfalls: BTreeSet<Shortfall>,
     /// The run itself, if it has failed.
-    pub(super) failure: Option<Observed>,
+    pub(super) failure: Option<ObservedRun>,
 }
 
 /// What the threads share while they run the queue.
@@ -44,7 +44,7 @@ pub(super) struct Executor<'a, S: Subject> {
     /// What was known of the subject when they began.
     pub(super) known: S::Facts,
     pub(super) levels: Vec<FaultLevel>,
-    pub(super) request: Request,
+    pub(super) request: ScheduleRequest,
 }
 
 impl<S: Subject> Executor<'_, S> {
@@ -95,7 +95,7 @@ impl<S: Subject> Executor<'_, S> {
             uncounted.count_faults(&plan, &observed.judged, FaultName::is_internal);
         }
         let shortfalls = observed.judged.run.shortfalls.clone();
-        let failure = Some(observed).filter(Observed::is_finding);
+        let failure = Some(observed).filter(ObservedRun::is_finding);
         if let Some(observed) = &failure {
             drop_unreached_steps(&mut plan, observed);
         }
@@ -112,7 +112,7 @@ impl<S: Subject> Executor<'_, S> {
 }
 
 /// The statistics of one run at a level.
-fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultLevel) {
+fn count(level: &FaultLevel, plan: &Plan, observed: &ObservedRun) -> (Tally, FaultLevel) {
     let mut tally = Tally::default();
     if observed.breakdown().is_none() {
         tally.count_as(observed.outcome(), plan, &observed.judged);
@@ -129,7 +129,7 @@ fn count(level: &FaultLevel, plan: &Plan, observed: &Observed) -> (Tally, FaultL
 }
 
 /// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
-pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &Observed) {
+pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &ObservedRun) {
     if observed.breach.is_some() || observed.judged.run.cut_short.is_some() {
         return;
     }

@@ -12,8 +12,10 @@ use sibcheck_engine::{Policy, Progress, Shard, StopRule, pool};
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
-    CampaignState, FaultLevel, FirstFailure, Observed, Purpose, RunError, Subject,
-    schedule::{PlanPool, Request, Schedule, Supplier, Task, kind::SourceKind, sources::SOURCES},
+    CampaignState, FaultLevel, FirstFailure, ObservedRun, Purpose, RunError, Subject,
+    schedule::{
+        PlanPool, Schedule, ScheduleRequest, Supplier, Task, kind::SourceKind, sources::SOURCES,
+    },
 };
 use executor::{Executor, RunSummary, TaskResult, drop_unreached_steps, use_real_time};
 
@@ -28,7 +30,7 @@ pub type OnRun = Box<dyn FnMut(u64, u64) + Send>;
 
 /// What repeats a failure.
 #[derive(Clone, Debug)]
-pub struct Origin {
+pub struct FailureOrigin {
     /// The bounds of a check of one run from its seed. There are none if its plan follows from earlier runs.
     pub bounds: Option<Shape>,
     /// The runs at each level of the whole search.
@@ -53,7 +55,7 @@ enum CampaignPhase {
 /// The search in one store, or in one dialect of a program. Its methods all have to get the same subject.
 pub struct Search {
     /// What repeats the latest failure.
-    pub origin: Option<Origin>,
+    pub origin: Option<FailureOrigin>,
     /// The error of the operating system that has ended it, if any.
     pub error: Option<String>,
     /// What ends it.
@@ -72,7 +74,7 @@ impl Search {
     pub fn new(
         subject: &impl Subject,
         campaign: CampaignState,
-        request: Request,
+        request: ScheduleRequest,
         rule: StopRule,
         jobs: usize,
     ) -> Self {
@@ -99,7 +101,7 @@ impl Search {
     }
 
     /// What was asked of it.
-    pub const fn request(&self) -> &Request {
+    pub const fn request(&self) -> &ScheduleRequest {
         &self.schedule.request
     }
 
@@ -220,7 +222,7 @@ impl Search {
     /// # Errors
     ///
     /// As [`Subject::run`].
-    pub fn first_run(&self, subject: &impl Subject) -> Result<(Plan, Observed), RunError> {
+    pub fn first_run(&self, subject: &impl Subject) -> Result<(Plan, ObservedRun), RunError> {
         let mut first = self.first_plan(subject);
         let observed = match subject.take_watched() {
             Some(observed) => observed,
@@ -415,7 +417,7 @@ impl Search {
             .faults
             .iter()
             .any(|fault| fault.what.name().is_internal());
-        self.origin = Some(Origin {
+        self.origin = Some(FailureOrigin {
             bounds: (!is_learned).then_some(task.bounds),
             runs: self.planned_by_level().collect(),
         });

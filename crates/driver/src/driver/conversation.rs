@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::{ExternalError, Idle, Line, SpawnOptions};
+use sibcheck_process::{ExternalError, Idle, SpawnOptions, StdoutLine};
 
 use super::failures;
 use super::{
@@ -48,7 +48,7 @@ fn run_script(
     name: &str,
     input: &[String],
     (expected, timeout): (usize, Duration),
-    lines: &mut Vec<Line>,
+    lines: &mut Vec<StdoutLine>,
 ) -> Result<(), NodeFailure> {
     let folder = &program.folder;
     let failed = |error: ExternalError| failures::of_process(&error);
@@ -69,10 +69,10 @@ fn run_script(
             start_timeout = start_timeout.saturating_sub(program.busy_patience);
         }
     }
-    let has_started = |lines: &[Line]| expected == 0 || !lines.is_empty();
+    let has_started = |lines: &[StdoutLine]| expected == 0 || !lines.is_empty();
     node.wait_until(program.start_patience, lines, has_started)
         .map_err(failed)?;
-    let is_done = |lines: &[Line]| {
+    let is_done = |lines: &[StdoutLine]| {
         let (parsed, malformed) = messages(lines);
         malformed.is_some() || parsed.len() >= expected
     };
@@ -87,7 +87,7 @@ fn run_script(
 }
 
 /// The messages on these lines, up to the first text that is not a message.
-fn messages(lines: &[Line]) -> (Vec<Json>, Option<framing::MalformedText>) {
+fn messages(lines: &[StdoutLine]) -> (Vec<Json>, Option<framing::MalformedText>) {
     let mut framer = Framer::default();
     let mut messages = Vec::new();
     for line in lines {

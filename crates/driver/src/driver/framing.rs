@@ -2,7 +2,7 @@
 //! several lines.
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::Line;
+use sibcheck_process::StdoutLine;
 
 use super::parse;
 
@@ -45,7 +45,7 @@ impl Framer {
     /// # Errors
     ///
     /// When the text is not a message and cannot become one with more lines.
-    pub(super) fn push(&mut self, line: &Line) -> Result<Option<Frame>, MalformedText> {
+    pub(super) fn push(&mut self, line: &StdoutLine) -> Result<Option<Frame>, MalformedText> {
         let split = !self.partial.is_empty();
         if split {
             self.partial.push(b'\n');
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     fn push(framer: &mut Framer, number: u64, text: &str) -> Result<Option<Frame>, MalformedText> {
-        framer.push(&Line {
+        framer.push(&StdoutLine {
             number,
             bytes: text.as_bytes().to_vec(),
             ended: true,

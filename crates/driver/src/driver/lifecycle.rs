@@ -3,7 +3,7 @@
 use std::{path::PathBuf, sync::atomic::Ordering, time::Duration};
 
 use sibcheck_process::{
-    ExternalError, Idle, Launch, Line, Process, Role, Unsettled, WaitOutcome, now,
+    ExternalError, Idle, Launch, NotIdleReason, Process, Role, StdoutLine, WaitOutcome, now,
 };
 use sibcheck_simulator::{
     nodes::Output, runner::Shortfall, simulation::Death, workloads::Workload,
@@ -169,7 +169,7 @@ impl<W: Workload> External<'_, W> {
     pub(super) fn handle_output(
         &mut self,
         node: u32,
-        lines: &[Line],
+        lines: &[StdoutLine],
         result: Result<Idle, ExternalError>,
         out: &mut Vec<Output<Packet>>,
     ) {
@@ -219,7 +219,7 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    pub(super) fn fail_never_idle(&mut self, node: u32, why: Unsettled) {
+    pub(super) fn fail_never_idle(&mut self, node: u32, why: NotIdleReason) {
         let timeout = self.busy_timeout();
         let process = self.members[node as usize].process.as_ref();
         if process.is_some_and(Process::was_starved) {
@@ -230,9 +230,11 @@ impl<W: Workload> External<'_, W> {
             return;
         }
         let what = match why {
-            Unsettled::Running => format!("it was still busy {timeout:?} after a message"),
-            Unsettled::Unobservable => "this system does not show whether it is idle".to_owned(),
-            Unsettled::InputUnread => {
+            NotIdleReason::Running => format!("it was still busy {timeout:?} after a message"),
+            NotIdleReason::Unobservable => {
+                "this system does not show whether it is idle".to_owned()
+            }
+            NotIdleReason::InputUnread => {
                 return self.fail(
                     FailureKind::Silence,
                     node,

@@ -49,7 +49,7 @@ pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
 pub use probe_deaths::ProbeDeaths;
 pub use probes::{
-    Followers, Inconclusive, Prober, Survey, Uncheckable, Undetected, UnknownRequest,
+    DetectionError, Followers, Inconclusive, Prober, Survey, Uncheckable, UnknownRequest,
     UnsupportedKind, Vocabulary,
 };
 pub use program::Program;

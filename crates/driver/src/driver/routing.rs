@@ -5,7 +5,7 @@ use std::sync::{Arc, atomic::Ordering};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::Outside;
-use sibcheck_process::Line;
+use sibcheck_process::StdoutLine;
 use sibcheck_simulator::{
     protocol::ErrorCode,
     simulation::Address,
@@ -36,7 +36,7 @@ impl<W: Workload> External<'_, W> {
     pub(super) fn route_output(
         &mut self,
         node: u32,
-        lines: &[Line],
+        lines: &[StdoutLine],
         ended: bool,
         out: &mut Vec<Output<Packet>>,
     ) {
@@ -50,7 +50,7 @@ impl<W: Workload> External<'_, W> {
         self.route_all(node, lines, out);
     }
 
-    fn route_all(&mut self, node: u32, lines: &[Line], out: &mut Vec<Output<Packet>>) {
+    fn route_all(&mut self, node: u32, lines: &[StdoutLine], out: &mut Vec<Output<Packet>>) {
         for line in lines {
             let (bytes, earlier) = (line.bytes.len() as u64, out.len());
             self.route(node, line, out);
@@ -87,7 +87,7 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    fn route(&mut self, node: u32, line: &Line, out: &mut Vec<Output<Packet>>) {
+    fn route(&mut self, node: u32, line: &StdoutLine, out: &mut Vec<Output<Packet>>) {
         let mut frame = match self.members[node as usize].framer.push(line) {
             Ok(Some(frame)) => frame,
             Ok(None) => return,

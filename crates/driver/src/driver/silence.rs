@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::{Line, Process};
+use sibcheck_process::{Process, StdoutLine};
 
 use super::{FailureKind, NodeFailure, parse};
 
@@ -55,7 +55,7 @@ impl Silence {
         let was_polling = process.is_busy_polling();
         let mut lines = Vec::new();
         process.stop(EXIT_TIMEOUT, &mut lines);
-        let has_response = |line: &Line| {
+        let has_response = |line: &StdoutLine| {
             let objects = parse::objects(&line.bytes).unwrap_or_default();
             objects.iter().any(&is_response)
         };

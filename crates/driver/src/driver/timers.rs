@@ -11,7 +11,7 @@ use std::{sync::OnceLock, time::Duration};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::time::nanos;
 use sibcheck_base::{files::remove_folder, temporary::Temporary};
-use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, now};
+use sibcheck_process::{ExternalError, Idle, Launch, Process, StdoutLine, now};
 use sibcheck_simulator::{
     plans::Machine,
     simulation::Nanos,
@@ -192,7 +192,7 @@ fn exchange(
     environment: &mut Environment,
     (client, body): (&str, &Json),
     timeout: Duration,
-) -> Result<Option<Vec<Line>>, ExternalError> {
+) -> Result<Option<Vec<StdoutLine>>, ExternalError> {
     let mut lines = Vec::new();
     let line = json!({"src": client, "dest": node.name, "body": body}).to_string();
     match node
@@ -217,7 +217,7 @@ fn exchange(
     let end = node.process.time().unwrap_or_default() + timeout;
     // Nothing else is sent until the node has started.
     let is_setup = client == INITIATOR;
-    let is_done = |lines: &[Line]| {
+    let is_done = |lines: &[StdoutLine]| {
         let mut messages = lines
             .iter()
             .flat_map(|line| parse::objects(&line.bytes).unwrap_or_default());
@@ -283,7 +283,7 @@ fn observe<W: Workload>(
         pending.push((u64::from(id), context));
         requests.push((CLIENT, body.into()));
     }
-    let mut handle_responses = |lines: &[Line]| {
+    let mut handle_responses = |lines: &[StdoutLine]| {
         for body in lines.iter().flat_map(client_responses) {
             let reply_to = parse::id(&body, "in_reply_to");
             let answered = pending.iter().position(|(id, context)| {
@@ -329,7 +329,7 @@ fn observe<W: Workload>(
 fn observe_timers(
     node: &mut ProbeNode,
     environment: &mut Environment,
-    mut handle_responses: impl FnMut(&[Line]),
+    mut handle_responses: impl FnMut(&[StdoutLine]),
 ) -> Result<Option<Vec<Duration>>, ExternalError> {
     let began = now();
     let idle_since = node.process.time().unwrap_or_default();
@@ -395,14 +395,14 @@ fn observe_timers(
 }
 
 /// Whether a line has a message that is not for a client.
-fn is_for_others(line: &Line) -> bool {
+fn is_for_others(line: &StdoutLine) -> bool {
     let messages = parse::objects(&line.bytes).unwrap_or_default();
     let mut receivers = messages.iter().filter_map(|message| message.get("dest"));
     receivers.any(|receiver| receiver != CLIENT && receiver != INITIATOR)
 }
 
 /// Whether all messages on a line are requests to services.
-fn is_for_services(line: &Line) -> bool {
+fn is_for_services(line: &StdoutLine) -> bool {
     let to_service = |message: &Map<String, Json>| {
         let to = message.get("dest").and_then(Json::as_str);
         to.and_then(Services::named).is_some()
@@ -417,7 +417,7 @@ const MAX_SERVICE_REQUESTS: usize = 100;
 fn serve_requests(
     node: &mut ProbeNode,
     environment: &mut Environment,
-    lines: &mut Vec<Line>,
+    lines: &mut Vec<StdoutLine>,
 ) -> Result<(), ExternalError> {
     let (mut at, mut served) = (0, 0);
     while let Some(line) = lines.get(at)
@@ -440,7 +440,7 @@ fn serve_requests(
 }
 
 /// The bodies of the messages to the client on this line.
-fn client_responses(line: &Line) -> Vec<Map<String, Json>> {
+fn client_responses(line: &StdoutLine) -> Vec<Map<String, Json>> {
     let objects = parse::objects(&line.bytes).unwrap_or_default();
     let bodies = objects.into_iter().filter_map(|mut message| {
         let to_client = message.get("dest").is_some_and(|dest| dest == CLIENT);
@@ -466,7 +466,7 @@ enum TimerOutcome {
 fn fire_next_timer(
     node: &mut ProbeNode,
     end: Duration,
-    lines: &mut Vec<Line>,
+    lines: &mut Vec<StdoutLine>,
 ) -> Result<TimerOutcome, ExternalError> {
     let Some(due) = node.process.due().filter(|due| *due <= end) else {
         return Ok(TimerOutcome::NoneDue);

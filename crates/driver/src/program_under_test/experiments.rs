@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{CheckedRun, Observed, Planner as _, RunError, Subject};
+use sibcheck_campaign::{CheckedRun, ObservedRun, Planner as _, RunError, Subject};
 use sibcheck_checkers::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     facts::Fact,
@@ -210,7 +210,7 @@ const fn power_loss(node: u32) -> FaultKind {
 }
 
 /// Runs a plan within a time limit, since nodes may start ever more threads.
-fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<Observed, Inconclusive> {
+fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<ObservedRun, Inconclusive> {
     let program = &subject.program;
     // A bug that needs a slow disk must not pass for a promise that the program does not make.
     let known = super::ProgramFacts {

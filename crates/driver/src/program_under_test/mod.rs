@@ -40,7 +40,7 @@ use sibcheck_base::{
     registry::lock,
 };
 use sibcheck_campaign::{
-    Breach, CheckedRun, Observed, Purpose, RunError, Subject, check_run, logs::LogViolation,
+    Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject, check_run, logs::LogViolation,
 };
 use sibcheck_checkers::{Claim, Outcome, calls, history::Status};
 use sibcheck_process::{self as process, CpuPin};
@@ -97,7 +97,7 @@ pub struct ProgramUnderTest {
     /// Whether its traces have annotations.
     is_annotated: bool,
     /// The plan whose run is to be kept, and then that run.
-    watched: Mutex<(Option<Plan>, Option<Observed>)>,
+    watched: Mutex<(Option<Plan>, Option<ObservedRun>)>,
 }
 
 impl ProgramUnderTest {
@@ -198,7 +198,7 @@ impl ProgramUnderTest {
     /// # Errors
     ///
     /// When a folder could not be created or removed, or this process was asked to end.
-    pub fn run(&self, plan: &Plan, purpose: Purpose) -> Result<Observed, RunError> {
+    pub fn run(&self, plan: &Plan, purpose: Purpose) -> Result<ObservedRun, RunError> {
         Subject::run(self, plan, purpose)
     }
 
@@ -209,7 +209,7 @@ impl ProgramUnderTest {
         purpose: Purpose,
         number: u64,
         stats: &mut ProgramFacts,
-    ) -> Result<Observed, RunError> {
+    ) -> Result<ObservedRun, RunError> {
         if self.schedule.network == NetworkKind::Namespaces && plan.time == Time::Virtual {
             return self.run_servers(plan, purpose, number, stats);
         }
@@ -230,8 +230,8 @@ impl ProgramUnderTest {
         purpose: Purpose,
         number: u64,
         stats: &mut ProgramFacts,
-    ) -> Result<Observed, RunError> {
-        let has_died = |observed: &Observed| {
+    ) -> Result<ObservedRun, RunError> {
+        let has_died = |observed: &ObservedRun| {
             let failure = observed.node_failure().map(NodeFailure::kind);
             failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
         };
@@ -254,7 +254,7 @@ impl ProgramUnderTest {
         purpose: Purpose,
         number: u64,
         stats: &mut ProgramFacts,
-    ) -> Result<Observed, RunError> {
+    ) -> Result<ObservedRun, RunError> {
         let folder = self.program.folder.join(format!("run-{number}"));
         let schema = self.program.dialect.words();
         let run = |quiet_period, stats: &mut ProgramFacts| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
@@ -343,7 +343,7 @@ impl ProgramUnderTest {
         plan: &Plan,
         (purpose, quiet_period): (Purpose, Option<Nanos>),
         (folder, stats): (PathBuf, &mut ProgramFacts),
-    ) -> Result<Observed, RunError> {
+    ) -> Result<ObservedRun, RunError> {
         let mut nodes = self.create_nodes::<W>(schema, plan, &folder, &stats.tolerated)?;
         nodes.quiet_period = quiet_period;
         self.set_up(&mut nodes, plan, purpose, stats);
@@ -449,7 +449,7 @@ impl ProgramUnderTest {
         if purpose == Purpose::Search && quiet_period.is_none() || self.log_checks.is_of_replay {
             self.log_checks.add(&log_counts);
         }
-        Ok(Observed {
+        Ok(ObservedRun {
             judged: checked,
             trace,
             logs,

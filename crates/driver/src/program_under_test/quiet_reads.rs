@@ -4,7 +4,7 @@
 //! be slow, so the final reads come sooner, and are repeated while nodes lag. If only a later round was right, either time
 //! or the reads themselves have helped. A second run, with the full wait and one round, tells which.
 
-use sibcheck_campaign::Observed;
+use sibcheck_campaign::ObservedRun;
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     facts::Fact,
@@ -14,7 +14,7 @@ use sibcheck_simulator::{
 };
 
 /// If a run has to be repeated, how long the nodes are to be left alone at least: twice as long as they needed in it.
-pub(super) fn period_for_rerun(plan: &Plan, observed: &Observed) -> Option<Nanos> {
+pub(super) fn period_for_rerun(plan: &Plan, observed: &ObservedRun) -> Option<Nanos> {
     let run = &observed.judged.run;
     // Other stores may rely on read repair, and Maelstrom has no final reads for transactions.
     let must_converge_alone = plan

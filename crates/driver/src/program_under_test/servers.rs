@@ -4,10 +4,10 @@ use sibcheck_campaign::RunError;
 use sibcheck_checkers::history::Status;
 use sibcheck_simulator::{plans::Plan, simulation::FaultKind};
 
-use super::{Observed, ProgramFacts, ProgramUnderTest, Purpose};
+use super::{ObservedRun, ProgramFacts, ProgramUnderTest, Purpose};
 use crate::driver::FailureKind;
 
-fn has_served(observed: &Observed) -> bool {
+fn has_served(observed: &ObservedRun) -> bool {
     observed
         .judged
         .operations()
@@ -23,7 +23,7 @@ impl ProgramUnderTest {
         purpose: Purpose,
         number: u64,
         stats: &mut ProgramFacts,
-    ) -> Result<Observed, RunError> {
+    ) -> Result<ObservedRun, RunError> {
         let observed = self.run_once(plan, purpose, number, stats)?;
         let Some(failure) = observed.node_failure() else {
             return Ok(observed);

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use sibcheck_base::registry::lock;
 use sibcheck_campaign::{
-    Observed, ObservedFeatures, Planner, Purpose, RunError, RunStatistics, Subject,
+    ObservedFeatures, ObservedRun, Planner, Purpose, RunError, RunStatistics, Subject,
     SubjectCapabilities,
 };
 use sibcheck_simulator::{
@@ -109,7 +109,7 @@ impl Subject for ProgramUnderTest {
         purpose: Purpose,
         number: u64,
         known: &ProgramFacts,
-    ) -> Result<(Observed, ProgramFacts), RunError> {
+    ) -> Result<(ObservedRun, ProgramFacts), RunError> {
         let mut stats = known.carry_over();
         stats.is_watched = purpose == Purpose::Search
             && lock(&self.watched)
@@ -127,7 +127,7 @@ impl Subject for ProgramUnderTest {
         *lock(&self.watched) = (Some(plan), None);
     }
 
-    fn take_watched(&self) -> Option<Observed> {
+    fn take_watched(&self) -> Option<ObservedRun> {
         lock(&self.watched).1.take()
     }
 
@@ -136,7 +136,7 @@ impl Subject for ProgramUnderTest {
         plan: &Plan,
         number: u64,
         known: &ProgramFacts,
-    ) -> Result<(Observed, ProgramFacts, Behaviours), RunError> {
+    ) -> Result<(ObservedRun, ProgramFacts, Behaviours), RunError> {
         let mut stats = known.carry_over();
         stats.behaviours = Some(Behaviours::default());
         let observed = self.run_in_any_time(plan, Purpose::Search, number, &mut stats)?;
@@ -150,7 +150,7 @@ impl Subject for ProgramUnderTest {
         time: Time,
         number: u64,
         known: &ProgramFacts,
-    ) -> Result<Option<(Observed, ProgramFacts)>, RunError> {
+    ) -> Result<Option<(ObservedRun, ProgramFacts)>, RunError> {
         let mut stats = known.carry_over();
         let observed = self.run_once(plan, Purpose::Search, number, &mut stats)?;
         // Such a run is not repeated in real time, where its waits would take minutes.

@@ -12,7 +12,9 @@ use rustix::{
     process::{Pid, Signal, WaitId, WaitIdOptions, WaitIdStatus, kill_process_group, waitid},
 };
 
-use super::{ExternalError, Line, MAX_SLEEP, MAX_TRACED_SLEEP, MIN_SLEEP, Process, Tracer, now};
+use super::{
+    ExternalError, MAX_SLEEP, MAX_TRACED_SLEEP, MIN_SLEEP, Process, StdoutLine, Tracer, now,
+};
 
 /// How much virtual time a traced program may take to exit when its input is closed.
 const VIRTUAL_EXIT_TIMEOUT: Duration = Duration::from_mins(1);
@@ -25,7 +27,7 @@ const MAX_KILL_ROUNDS: usize = 8;
 
 /// How a program terminated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ended {
+pub struct Termination {
     /// Its exit status, if known.
     pub status: Option<ExitStatus>,
     /// Whether it had to be killed.
@@ -34,10 +36,10 @@ pub struct Ended {
 
 impl Process {
     /// Kills the process group and the known descendants immediately (SIGKILL), and waits for the exit.
-    pub fn kill(&mut self) -> Ended {
+    pub fn kill(&mut self) -> Termination {
         let killed = !self.has_exited();
         self.kill_all();
-        Ended {
+        Termination {
             status: self.status,
             killed,
         }
@@ -45,7 +47,7 @@ impl Process {
 
     /// Shuts the program down gracefully: closes stdin, waits up to `grace` for its exit, then kills what is left of
     /// the group. Returns its remaining output, as far as the limits allow.
-    pub fn stop(&mut self, grace: Duration, out: &mut Vec<Line>) -> Ended {
+    pub fn stop(&mut self, grace: Duration, out: &mut Vec<StdoutLine>) -> Termination {
         if self.paused {
             // An error means that it has exited already.
             let _ = self.resume();
@@ -220,7 +222,7 @@ impl Process {
     pub(super) fn on_pipe_closed(
         &mut self,
         stream: &'static str,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> ExternalError {
         let deadline = now() + EXIT_TIMEOUT;
         while !self.has_exited() {
@@ -237,7 +239,7 @@ impl Process {
     }
 
     /// Handles the exit of the process: returns its last output, and kills what is left of its group.
-    pub(super) fn on_exit(&mut self, out: &mut Vec<Line>) -> ExternalError {
+    pub(super) fn on_exit(&mut self, out: &mut Vec<StdoutLine>) -> ExternalError {
         self.drain_stdout(out);
         let tracer_error = self.tracer_error.take();
         self.kill_all();

@@ -25,8 +25,8 @@ use rustix::{
 use sibcheck_base::interrupt::Interrupt;
 
 use super::{
-    DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, Line,
-    SpawnOptions, StderrFile,
+    DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, SpawnOptions,
+    StderrFile, StdoutLine,
     contention::Contention,
     descriptors,
     files::{locate, read_stderr_tail},
@@ -37,7 +37,7 @@ use super::{
     tracer::Tracer,
 };
 use empty_reads::EmptyReads;
-pub use ending::Ended;
+pub use ending::Termination;
 use ending::open_pidfd;
 use pipes::PendingLine;
 pub use pipes::await_any;
@@ -317,7 +317,7 @@ impl Process {
     }
 
     /// Returns the unfinished output as a line; a line ending that comes later does not start another line.
-    pub fn take_unfinished(&mut self, out: &mut Vec<Line>) {
+    pub fn take_unfinished(&mut self, out: &mut Vec<StdoutLine>) {
         self.lines.take_unfinished(out);
     }
 
@@ -330,7 +330,11 @@ impl Process {
     ///
     /// When the program died, closed a pipe or wrote too much. Earlier lines are still added to `out`.
     /// Afterwards only [`Process::kill`] and similar calls are useful.
-    pub fn deliver(&mut self, line: &str, out: &mut Vec<Line>) -> Result<Idle, ExternalError> {
+    pub fn deliver(
+        &mut self,
+        line: &str,
+        out: &mut Vec<StdoutLine>,
+    ) -> Result<Idle, ExternalError> {
         self.send(line, out)?;
         self.settle(out)
     }
@@ -341,7 +345,7 @@ impl Process {
     /// # Errors
     ///
     /// As [`Process::deliver`].
-    pub fn settle(&mut self, out: &mut Vec<Line>) -> Result<Idle, ExternalError> {
+    pub fn settle(&mut self, out: &mut Vec<StdoutLine>) -> Result<Idle, ExternalError> {
         let deadline = now() + self.idle_timeout;
         self.settle_until(deadline, out)
     }
@@ -395,7 +399,7 @@ impl Process {
     pub fn settle_until(
         &mut self,
         deadline: Instant,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> Result<Idle, ExternalError> {
         self.check_alive()?;
         if self.paused {

@@ -13,7 +13,7 @@ use rustix::{
     io::{ioctl_fionread, retry_on_intr},
 };
 
-use super::{ExternalError, Line, MAX_SLEEP, MAX_TRACED_SLEEP, Process};
+use super::{ExternalError, MAX_SLEEP, MAX_TRACED_SLEEP, Process, StdoutLine};
 
 /// The number of chunks read before the deadline and the input are checked again.
 const MAX_CHUNKS_PER_READ: usize = 16;
@@ -56,7 +56,7 @@ impl Process {
     /// # Errors
     ///
     /// As [`Process::deliver`].
-    pub fn send(&mut self, line: &str, out: &mut Vec<Line>) -> Result<(), ExternalError> {
+    pub fn send(&mut self, line: &str, out: &mut Vec<StdoutLine>) -> Result<(), ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
         self.new_inputs += line.lines().count().max(1);
@@ -91,7 +91,7 @@ impl Process {
     /// # Errors
     ///
     /// As [`Process::deliver`].
-    pub fn collect(&mut self, out: &mut Vec<Line>) -> Result<(), ExternalError> {
+    pub fn collect(&mut self, out: &mut Vec<StdoutLine>) -> Result<(), ExternalError> {
         self.check_alive()?;
         if !self.exchange(out)? && self.has_exited() {
             return Err(self.on_exit(out));
@@ -113,7 +113,7 @@ impl Process {
 
     /// Writes unsent input and reads available output, both without waiting. Reading makes room in a full
     /// pipe, which may wake the program, so it invalidates earlier checks for idleness. Returns whether there was output.
-    pub(super) fn exchange(&mut self, out: &mut Vec<Line>) -> Result<bool, ExternalError> {
+    pub(super) fn exchange(&mut self, out: &mut Vec<StdoutLine>) -> Result<bool, ExternalError> {
         while let Some(mut next) = self.unsent.pop_front() {
             match self.write(&next.bytes[next.written..]) {
                 Ok(written) => {
@@ -142,7 +142,7 @@ impl Process {
     /// The same for a program that is idle, mostly with one syscall. Returns whether that may have woken it.
     pub(super) fn exchange_with_idle(
         &mut self,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> Result<bool, ExternalError> {
         if !self.unsent.is_empty() {
             let unsent = self.unsent_bytes();
@@ -196,7 +196,7 @@ impl Process {
     }
 
     /// Reads until no output is left, or up to [`MAX_CHUNKS_PER_READ`] chunks. Returns whether anything was read.
-    pub(super) fn read(&mut self, out: &mut Vec<Line>) -> Result<bool, ExternalError> {
+    pub(super) fn read(&mut self, out: &mut Vec<StdoutLine>) -> Result<bool, ExternalError> {
         let mut any = false;
         for _ in 0..MAX_CHUNKS_PER_READ {
             if self.stdout_closed {
@@ -223,7 +223,7 @@ impl Process {
     }
 
     /// Reads, after the program's exit, all that is still in the pipe, and the last line without a line ending.
-    pub(super) fn drain_stdout(&mut self, out: &mut Vec<Line>) {
+    pub(super) fn drain_stdout(&mut self, out: &mut Vec<StdoutLine>) {
         // Too much output or a broken pipe does not matter for a dead program.
         while let Ok(true) = self.read(out) {}
         self.lines.finish(out);

@@ -11,10 +11,10 @@ use std::{
 use sibcheck_base::time::nanos;
 
 use super::{
-    Activity, CONFIRM, ExternalError, Idle, IdleDetector, Line, MAX_EXTENSION_FACTOR, MAX_SLEEP,
-    Process, SPIN_DURATION, Tracer, backoff, now,
+    Activity, CONFIRM, ExternalError, Idle, IdleDetector, MAX_EXTENSION_FACTOR, MAX_SLEEP, Process,
+    SPIN_DURATION, StdoutLine, Tracer, backoff, now,
 };
-use crate::{Unsettled, tracer::KnownActivity};
+use crate::{NotIdleReason, tracer::KnownActivity};
 
 /// How long a program runs before the wait counts as long.
 const SHORT_WAIT: Duration = Duration::from_millis(20);
@@ -62,7 +62,7 @@ impl Process {
     pub(super) fn settle_traced(
         &mut self,
         until: Instant,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> Result<Idle, ExternalError> {
         let lines_before = out.len();
         let mut stall = Stall::begin(self.progress());
@@ -73,10 +73,10 @@ impl Process {
         let mut looked_again_at = None;
         loop {
             let unsettled = match self.run_traced()? {
-                None => return Ok(Idle::Never(Unsettled::Unobservable)),
+                None => return Ok(Idle::Never(NotIdleReason::Unobservable)),
                 Some(Activity::Dead) => return Err(self.on_exit(out)),
-                Some(Activity::Busy) => Unsettled::Running,
-                Some(Activity::Idle) if self.exchange_with_idle(out)? => Unsettled::Running,
+                Some(Activity::Busy) => NotIdleReason::Running,
+                Some(Activity::Idle) if self.exchange_with_idle(out)? => NotIdleReason::Running,
                 // A thread that waits for a page of memory within its `read` seems blocked. It holds the pipe, so the
                 // question for unread input waits for it, and a second look finds it awake.
                 Some(Activity::Idle)
@@ -87,13 +87,13 @@ impl Process {
                 {
                     looked_again_at = Some(self.progress());
                     self.on_input();
-                    Unsettled::Running
+                    NotIdleReason::Running
                 }
                 // It may be in a timed wait before it reads.
                 Some(Activity::Idle) if self.due().is_some() || !self.leaves_input_unread() => {
                     break;
                 }
-                Some(Activity::Idle) => Unsettled::InputUnread,
+                Some(Activity::Idle) => NotIdleReason::InputUnread,
             };
             stall.update(self.progress());
             if checked_at.elapsed() < MAX_SLEEP {

@@ -3,17 +3,17 @@
 use std::time::{Duration, Instant};
 
 use super::{
-    Activity, ExternalError, Idle, IdleDetector, Line, MAX_EXTENSION_FACTOR, Process,
-    SPIN_DURATION, backoff, now,
+    Activity, ExternalError, Idle, IdleDetector, MAX_EXTENSION_FACTOR, Process, SPIN_DURATION,
+    StdoutLine, backoff, now,
 };
-use crate::{Unsettled, WaitOutcome, contention};
+use crate::{NotIdleReason, WaitOutcome, contention};
 
 impl Process {
     /// Waits until no thread of the program can run.
     pub(super) fn settle_untraced(
         &mut self,
         deadline: Instant,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> Result<Idle, ExternalError> {
         let spin_until = deadline.min(now() + SPIN_DURATION);
         let mut deadline = self.begin_wait(deadline);
@@ -35,13 +35,13 @@ impl Process {
             }
             // While spinning, a program with unread input need not be checked: it is busy.
             let unsettled = if unread && spinning && self.detector.is_some() {
-                Unsettled::InputUnread
+                NotIdleReason::InputUnread
             } else {
                 match self.check_activity()? {
-                    None => return Ok(Idle::Never(Unsettled::Unobservable)),
+                    None => return Ok(Idle::Never(NotIdleReason::Unobservable)),
                     Some(Activity::Dead) => return Err(self.on_exit(out)),
-                    Some(Activity::Busy) => Unsettled::Running,
-                    Some(Activity::Idle) if unread => Unsettled::InputUnread,
+                    Some(Activity::Busy) => NotIdleReason::Running,
+                    Some(Activity::Idle) if unread => NotIdleReason::InputUnread,
                     // Everything written before it became idle is in the pipe.
                     Some(Activity::Idle) if self.exchange(out)? => continue,
                     Some(Activity::Idle) => return Ok(Idle::Reached),
@@ -72,7 +72,7 @@ impl Process {
     pub fn wait(
         &mut self,
         up_to: Duration,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> Result<WaitOutcome, ExternalError> {
         let deadline = now() + up_to;
         let outcome = self.wait_for_line(up_to, out)?;
@@ -95,7 +95,7 @@ impl Process {
     pub fn wait_for_line(
         &mut self,
         up_to: Duration,
-        out: &mut Vec<Line>,
+        out: &mut Vec<StdoutLine>,
     ) -> Result<WaitOutcome, ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();

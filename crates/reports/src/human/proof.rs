@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside::{self, Outside, OutsideLines};
 use sibcheck_campaign::{
     Repeats,
-    annotation::{self, Kind},
+    annotation::{self, AnnotationKind},
 };
 use sibcheck_results::{Proof, SubjectResult};
 use sibcheck_simulator::plans::Time;
@@ -147,7 +147,7 @@ pub(super) fn write_commands(
             if result.program.is_some() {
                 writeln!(out, "  timeline    {saved}/timeline.txt")?;
             }
-            if annotation::of_kind(&proof.trace, Kind::Packet)
+            if annotation::of_kind(&proof.trace, AnnotationKind::Packet)
                 .next()
                 .is_some()
             {

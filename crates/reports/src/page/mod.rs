@@ -27,7 +27,7 @@ pub use library::of_script;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sibcheck_base::outside::{Outside, OutsideLines};
-use sibcheck_campaign::{CheckedRun, Observed, logs::LogViolation};
+use sibcheck_campaign::{CheckedRun, ObservedRun, logs::LogViolation};
 use sibcheck_checkers::{AnyJudged, Outcome};
 
 const STYLE: &str = include_str!("style.css");
@@ -52,7 +52,7 @@ fn causes(all: impl IntoIterator<Item = String>) -> Markup {
 }
 
 /// The page that is saved with a finding: its proof, and the run that shows it.
-pub fn of_run(observed: &Observed) -> String {
+pub fn of_run(observed: &ObservedRun) -> String {
     let checked = &*observed.judged.told;
     let failure = observed.breach.as_ref().map(ToString::to_string);
     let notes = crate::timeline::notes(checked, &observed.trace);

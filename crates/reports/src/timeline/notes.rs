@@ -1,7 +1,7 @@
 //! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
 use sibcheck_base::{numbers::count, outside::Outside, traceback};
-use sibcheck_campaign::annotation::{self, Annotation, Kind};
+use sibcheck_campaign::annotation::{self, Annotation, AnnotationKind};
 use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock};
 
 use crate::words::{shortened, wrapped};
@@ -14,7 +14,7 @@ const MAX_NOTE_LENGTH: usize = 400;
 pub fn notes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
     let mut notes = on_files(checked, trace);
     notes.extend(first_thread_error(trace));
-    notes.extend(annotation::of_kind(trace, Kind::Limit).map(|limit| limit.text));
+    notes.extend(annotation::of_kind(trace, AnnotationKind::Limit).map(|limit| limit.text));
     let omitted = annotation::events(trace).filter(|line| annotation::sends_omitted_message(line));
     let abridged = omitted.count() as u64;
     notes.extend((abridged > 0).then(|| {
@@ -36,7 +36,7 @@ pub fn causes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
 
 /// The first panic or traceback in a log, with its message and its innermost frame of the user's code.
 fn first_thread_error(trace: &str) -> Option<String> {
-    let mut lines = annotation::of_kind(trace, Kind::Log);
+    let mut lines = annotation::of_kind(trace, AnnotationKind::Log);
     let Annotation { ns, node, text, .. } = lines.find(|line| traceback::is_start(&line.text))?;
     let rest = lines.filter(|line| line.node == node).map(|line| line.text);
     let summary = traceback::summary(&text, rest);
@@ -76,7 +76,7 @@ fn on_files(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
         .iter()
         .filter_map(|op| checked.operation(*op).completed)
         .max();
-    let effects = annotation::of_kind(trace, Kind::Files);
+    let effects = annotation::of_kind(trace, AnnotationKind::Files);
     let effects: Vec<_> = effects
         .filter(|effect| end.is_none_or(|end| effect.ns <= end.cast_signed()))
         .collect();

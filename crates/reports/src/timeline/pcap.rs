@@ -7,7 +7,7 @@ use pcap_file::{
     DataLink, Endianness,
     pcap::{PcapHeader, PcapPacket, PcapWriter},
 };
-use sibcheck_campaign::annotation::{self, Kind};
+use sibcheck_campaign::annotation::{self, AnnotationKind};
 
 /// The timestamp at which the clients begin: a midnight, with room before it for the start of the nodes.
 const BEGIN_NS: u64 = 86_400_000_000_000;
@@ -18,7 +18,7 @@ const BEGIN_NS: u64 = 86_400_000_000_000;
 ///
 /// When a packet is malformed.
 pub fn pcap(trace: &str) -> io::Result<Option<Vec<u8>>> {
-    let mut packets = annotation::of_kind(trace, Kind::Packet).peekable();
+    let mut packets = annotation::of_kind(trace, AnnotationKind::Packet).peekable();
     if packets.peek().is_none() {
         return Ok(None);
     }

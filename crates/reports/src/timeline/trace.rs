@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::{Value as Json, value::RawValue};
-use sibcheck_campaign::annotation::{Annotation, Kind};
+use sibcheck_campaign::annotation::{Annotation, AnnotationKind};
 use sibcheck_checkers::history::Name;
 
 use super::{Category, FROM, TO, TimelineRow};
@@ -75,14 +75,14 @@ fn of_annotation(
     }: Annotation,
 ) -> Option<TimelineRow> {
     let (event, (category, text)) = match kind {
-        Kind::Log => ("log", (Category::Log, text)),
-        Kind::Files => ("files", (Category::Fault, text)),
-        Kind::Limit => ("limit", (Category::Fault, text)),
-        Kind::Startup => (
+        AnnotationKind::Log => ("log", (Category::Log, text)),
+        AnnotationKind::Files => ("files", (Category::Fault, text)),
+        AnnotationKind::Limit => ("limit", (Category::Fault, text)),
+        AnnotationKind::Startup => (
             "startup",
             content(&text, &serde_json::from_str(&text).unwrap_or_default(), ""),
         ),
-        Kind::Packet => return None,
+        AnnotationKind::Packet => return None,
     };
     Some(TimelineRow {
         peer: sender.map(|sender| (FROM, sender)),

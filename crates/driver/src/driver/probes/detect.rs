@@ -25,7 +25,7 @@ use super::{
 
 /// Why no dialect was detected.
 #[derive(Debug)]
-pub enum Undetected {
+pub enum DetectionError {
     /// The node failed before the first request, or at every request.
     Failed(NodeFailure),
     /// Not returned any more: all of Maelstrom's workloads can be checked.
@@ -212,7 +212,7 @@ impl Prober {
     ///
     /// When the program fails before the first request, or responds to the read of no dialect; the last error lists the result
     /// for each dialect.
-    pub fn detect(&mut self) -> Result<Dialect, Undetected> {
+    pub fn detect(&mut self) -> Result<Dialect, DetectionError> {
         self.find_dialects(false).map(|mut found| found.remove(0))
     }
 
@@ -222,16 +222,20 @@ impl Prober {
     /// # Errors
     ///
     /// As [`Prober::detect`].
-    pub fn dialects(&mut self, all: bool, may_rename: bool) -> Result<Vec<Dialect>, Undetected> {
+    pub fn dialects(
+        &mut self,
+        all: bool,
+        may_rename: bool,
+    ) -> Result<Vec<Dialect>, DetectionError> {
         let first = self.find_dialects(all);
         let (names, nodes) = (self.program.names.clone(), self.nodes);
         let may_do_better = match &first {
             Ok(_) => self.misaddressed,
-            Err(Undetected::Failed(failure)) => {
+            Err(DetectionError::Failed(failure)) => {
                 matches!(failure.kind(), FailureKind::Output | FailureKind::Death)
                     || self.misaddressed
             }
-            Err(Undetected::NotJudged(_)) => false,
+            Err(DetectionError::NotJudged(_)) => false,
         };
         if !may_rename || !may_do_better {
             return first;
@@ -243,7 +247,8 @@ impl Prober {
         let second = self.find_dialects(all);
         self.remove_files();
         self.program.folder = folder;
-        let count = |found: &Result<Vec<Dialect>, Undetected>| found.as_ref().map_or(0, Vec::len);
+        let count =
+            |found: &Result<Vec<Dialect>, DetectionError>| found.as_ref().map_or(0, Vec::len);
         if count(&second) > count(&first) {
             self.set_cluster(NodeNames::from_zero(), nodes);
             self.remove_files();
@@ -253,15 +258,15 @@ impl Prober {
         first
     }
 
-    fn find_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
+    fn find_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, DetectionError> {
         let found = match self.probe_dialects(all) {
-            Err(Undetected::Failed(failure)) => Err(Undetected::Failed(
+            Err(DetectionError::Failed(failure)) => Err(DetectionError::Failed(
                 failure.unless_disk_is_full(&self.program.folder),
             )),
             found => found,
         };
         self.end();
-        if !matches!(found, Err(Undetected::Failed(_))) {
+        if !matches!(found, Err(DetectionError::Failed(_))) {
             // The files are useful only after a failure.
             self.remove_files();
         }
@@ -322,10 +327,10 @@ impl Prober {
         Ok(detection)
     }
 
-    fn probe_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
+    fn probe_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, DetectionError> {
         let Detection {
             order, mut results, ..
-        } = self.probe_until(|_| !all).map_err(Undetected::Failed)?;
+        } = self.probe_until(|_| !all).map_err(DetectionError::Failed)?;
         results
             .confirmed
             .order_by_key(|dialect| order.iter().position(|other| other == dialect));
@@ -338,7 +343,7 @@ impl Prober {
     }
 
     /// The confirmed dialects. If none of them has shared state, the likeliest other one is added.
-    fn choose_dialects(&mut self, results: ProbeResults) -> Result<Vec<Dialect>, Undetected> {
+    fn choose_dialects(&mut self, results: ProbeResults) -> Result<Vec<Dialect>, DetectionError> {
         let ProbeResults {
             mut confirmed,
             plausible,
@@ -372,7 +377,7 @@ impl Prober {
         if !confirmed.is_empty() {
             return Ok(confirmed);
         }
-        Err(Undetected::Failed(
+        Err(DetectionError::Failed(
             refused.into_failure(self.program.names.of(0).as_str()),
         ))
     }

@@ -22,7 +22,7 @@ mod survey;
 mod tasks;
 mod vocabulary;
 
-pub use detect::{Uncheckable, Undetected};
+pub use detect::{DetectionError, Uncheckable};
 pub use error::Inconclusive;
 pub use followers::Followers;
 pub use survey::Survey;

@@ -5,7 +5,9 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, SpawnOptions, WaitOutcome};
+use sibcheck_process::{
+    ExternalError, Idle, Launch, Process, SpawnOptions, StdoutLine, WaitOutcome,
+};
 
 use crate::driver::{FailureKind, NodeFailure, failures, framing::Framer, parse, silence::Silence};
 
@@ -36,7 +38,7 @@ impl ProbeNode {
     pub(in crate::driver) fn fire_timer(
         &mut self,
         due: Duration,
-        lines: &mut Vec<Line>,
+        lines: &mut Vec<StdoutLine>,
     ) -> Result<Idle, ExternalError> {
         self.process.pass_to(due);
         self.process.fire()?;
@@ -47,8 +49,8 @@ impl ProbeNode {
     pub(in crate::driver) fn wait_until(
         &mut self,
         timeout: Duration,
-        lines: &mut Vec<Line>,
-        is_done: impl Fn(&[Line]) -> bool,
+        lines: &mut Vec<StdoutLine>,
+        is_done: impl Fn(&[StdoutLine]) -> bool,
     ) -> Result<(), ExternalError> {
         const POLL_INTERVAL: Duration = Duration::from_millis(20);
         let mut left = timeout;
@@ -63,7 +65,7 @@ impl ProbeNode {
     }
 
     /// Takes the output after the last line feed, if it consists of whole messages.
-    pub(in crate::driver) fn take_unfinished(&mut self, lines: &mut Vec<Line>) {
+    pub(in crate::driver) fn take_unfinished(&mut self, lines: &mut Vec<StdoutLine>) {
         if parse::objects(self.process.unfinished()).is_ok_and(|objects| !objects.is_empty()) {
             self.process.take_unfinished(lines);
         }
@@ -72,7 +74,7 @@ impl ProbeNode {
     /// The messages that its next line completes.
     pub(in crate::driver) fn messages(
         &mut self,
-        line: &Line,
+        line: &StdoutLine,
     ) -> Result<Vec<Map<String, Json>>, NodeFailure> {
         match self.framer.push(line) {
             Ok(frame) => Ok(frame.map(|frame| frame.objects).unwrap_or_default()),

@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use sibcheck_base::time::nanos;
 use sibcheck_campaign::{
-    annotation::{Annotation, Kind},
+    annotation::{Annotation, AnnotationKind},
     logs::{LogLine, LogViolation, PatternCount},
 };
 use sibcheck_clocks::Actor;
@@ -41,7 +41,7 @@ enum SideEvent {
     Startup(Option<u32>, Packet),
     /// The node sent something over a socket.
     Sent(Arc<RelayMessage>),
-    Text(Kind, String),
+    Text(AnnotationKind, String),
 }
 
 struct TimedEvent {
@@ -140,19 +140,22 @@ impl Recorder {
                         continue;
                     };
                     for phrase in log.omissions.drain(..) {
-                        add(Kind::Limit, format!("the log of {name} was cut: {phrase}"));
+                        add(
+                            AnnotationKind::Limit,
+                            format!("the log of {name} was cut: {phrase}"),
+                        );
                     }
                     log.take_before(*length)
-                        .for_each(|line| add(Kind::Log, line));
+                        .for_each(|line| add(AnnotationKind::Log, line));
                 }
                 SideEvent::Startup(..) if startup_bytes > MAX_STARTUP_BYTES => {}
                 SideEvent::Startup(_, message) => {
                     let json = message.to_json(names);
                     startup_bytes += json.len();
-                    add(Kind::Startup, json);
+                    add(AnnotationKind::Startup, json);
                     if startup_bytes > MAX_STARTUP_BYTES {
                         add(
-                            Kind::Limit,
+                            AnnotationKind::Limit,
                             format!(
                                 "the messages for starting nodes were cut after {} MiB",
                                 MAX_STARTUP_BYTES >> 20
@@ -162,7 +165,7 @@ impl Recorder {
                 }
                 SideEvent::Sent(message) => {
                     for packet in message.packets() {
-                        add(Kind::Packet, BASE64_STANDARD.encode(packet));
+                        add(AnnotationKind::Packet, BASE64_STANDARD.encode(packet));
                     }
                 }
                 SideEvent::Text(kind, text) => add(*kind, text.clone()),
@@ -262,7 +265,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Records what a fault has done to a node, as a phrase that follows its name.
     pub(super) fn record_fault(&mut self, node: u32, phrase: String) {
-        self.record(node, SideEvent::Text(Kind::Files, phrase));
+        self.record(node, SideEvent::Text(AnnotationKind::Files, phrase));
     }
 
     /// Records the file operation at which a dead process crashed, and what it lost with its power.
@@ -295,7 +298,7 @@ impl<W: Workload> External<'_, W> {
                 "payloads and traffic.pcap were cut after {} MiB of traffic",
                 MAX_TRAFFIC_BYTES >> 20
             );
-            self.record(node, SideEvent::Text(Kind::Limit, text));
+            self.record(node, SideEvent::Text(AnnotationKind::Limit, text));
         }
         message
     }

@@ -16,8 +16,8 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Line, Namespaces, Process, Unsettled, WaitOutcome, WorkTimes, await_any,
-    await_startup, now,
+    ExternalError, Idle, Namespaces, NotIdleReason, Process, StdoutLine, WaitOutcome, WorkTimes,
+    await_any, await_startup, now,
 };
 use sibcheck_simulator::{
     plans::Machine,
@@ -496,7 +496,7 @@ impl ProbeCluster {
     fn handle_output(
         &mut self,
         node: usize,
-        lines: &[Line],
+        lines: &[StdoutLine],
         idle: Result<Idle, ExternalError>,
     ) -> Result<(), ProbeError> {
         let member = &mut self.members[node];
@@ -519,7 +519,7 @@ impl ProbeCluster {
                 self.members[node].starting = true;
                 Ok(())
             }
-            Idle::Never(Unsettled::InputUnread) if self.simulated => {
+            Idle::Never(NotIdleReason::InputUnread) if self.simulated => {
                 Err(ProbeError::input_unread(&self.names[node]))
             }
             Idle::Never(_) if self.simulated => Err(self.busy_error(node)),
