@@ -199,11 +199,11 @@ impl Options {
     /// Applies the node names, the strictness and the timeouts to a program.
     pub(crate) fn configure(&self, program: &mut Program) {
         let usual = Duration::from_secs(if self.has_namespaces() { 60 } else { 10 });
-        program.start_patience = self.startup_timeout.unwrap_or(usual);
+        program.startup_timeout = self.startup_timeout.unwrap_or(usual);
         program.strict = self.strict.unwrap_or_default();
         if let Some(millis) = self.response_timeout_ms {
             program.patience = Duration::from_millis(millis.into());
-            program.timer_patience = program.patience * 25;
+            program.timer_timeout = program.patience * 25;
         }
         if let Some(names) = &self.node_names {
             program.names.clone_from(names);

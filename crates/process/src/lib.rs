@@ -77,7 +77,7 @@ pub const DATA_DIR_VARIABLE: &str = "SIBCHECK_DATA_DIR";
 /// the program with its arguments; it passes them to [`exec_guarded`].
 pub const GUARD_COMMAND: &str = "__exec-guarded";
 
-/// How long a program may take to become idle before [`Idle::Never`] is returned, unless [`Process::set_patience`] sets
+/// How long a program may take to become idle before [`Idle::Never`] is returned, unless [`Process::set_idle_timeout`] sets
 /// another timeout. It usually takes 20 to 100 microseconds.
 pub const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 

@@ -85,7 +85,7 @@ impl TestProcess {
         }
         let scratch = Scratch::new();
         let mut process = spawn(&scratch.launch(argv)).expect("start");
-        process.set_patience(SOON);
+        process.set_idle_timeout(SOON);
         let mut out = Vec::new();
         assert_eq!(process.settle(&mut out).expect("settle"), Idle::Reached);
         let node = Self {
@@ -399,7 +399,7 @@ fn input_that_is_never_read_is_reported() {
     let Some(mut node) = TestProcess::sh("sleep 60") else {
         return;
     };
-    node.process.set_patience(Duration::from_millis(50));
+    node.process.set_idle_timeout(Duration::from_millis(50));
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
     assert_eq!(idle, Idle::Never(NotIdleReason::InputUnread));
     let large = "y".repeat(1_000_000);
@@ -645,7 +645,7 @@ fn a_spinning_thread_is_recognised_and_its_answers_still_come() {
     else {
         return;
     };
-    node.process.set_patience(Duration::from_millis(100));
+    node.process.set_idle_timeout(Duration::from_millis(100));
     let _ = node
         .process
         .deliver("start", &mut node.out)
@@ -697,7 +697,7 @@ fn a_storm_within_the_limits_ends_at_the_timeout() {
     let Some(mut node) = TestProcess::sh("read x; while :; do echo storm; done") else {
         return;
     };
-    node.process.set_patience(Duration::from_millis(50));
+    node.process.set_idle_timeout(Duration::from_millis(50));
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
     assert_eq!(idle, Idle::Never(NotIdleReason::Running));
     assert!(!node.out.is_empty());

@@ -98,7 +98,7 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
         let program = Program {
             // The program has no timers, so a short wait is enough.
-            timer_patience: Duration::from_millis(500),
+            timer_timeout: Duration::from_millis(500),
             ..Program::new(argv, dialect.clone(), folder)
         };
         let subject = ProgramUnderTest::new(program);

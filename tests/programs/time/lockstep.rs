@@ -304,10 +304,10 @@ fn nodes_that_stay_apart_are_not_waited_for_long() {
     for (gossip, purpose, most) in [("0.25", Purpose::Search, 30), ("0.02", Purpose::Shrink, 14)] {
         let argv = support::python(node.to_str().unwrap(), &[gossip]);
         let program = Program {
-            timer_patience: Duration::from_mins(1),
+            timer_timeout: Duration::from_mins(1),
             // On a busy machine a node may take long to become idle.
             patience: Duration::from_secs(30),
-            busy_patience: Duration::from_mins(1),
+            busy_timeout: Duration::from_mins(1),
             ..Program::new(argv, Dialect::Vc, folder.clone())
         };
         let subject = ProgramUnderTest::new(program);

@@ -92,7 +92,7 @@ fn what_is_never_idle_is_waited_for_until_the_timeout() {
     for row in RESTLESS {
         let mut traced = TracedProgram::start(row, &[&hostile, row], 1);
         let timeout = Duration::from_millis(300);
-        traced.process.set_patience(timeout);
+        traced.process.set_idle_timeout(timeout);
         let began = Instant::now();
         let settled = traced.process.settle(&mut traced.out);
         let waited = began.elapsed();

@@ -68,7 +68,7 @@ impl TracedProgram {
             }),
         };
         let mut process = Process::spawn(&launch, &SpawnOptions::default()).expect("start");
-        process.set_patience(Duration::from_secs(20));
+        process.set_idle_timeout(Duration::from_secs(20));
         Self {
             process,
             out: Vec::new(),

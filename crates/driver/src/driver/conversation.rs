@@ -55,22 +55,22 @@ fn run_script(
     let launch = program
         .launch(name, folder.join(name), folder.join("stderr"))
         .map_err(failed)?;
-    let mut node = ProbeNode::spawn(&launch, &SpawnOptions::default(), program.busy_patience)
+    let mut node = ProbeNode::spawn(&launch, &SpawnOptions::default(), program.busy_timeout)
         .map_err(failed)?;
-    let mut start_timeout = program.start_patience;
+    let mut start_timeout = program.startup_timeout;
     for line in input {
         node.process.send(line, lines).map_err(failed)?;
         while let Idle::Never(_) = node.process.settle(lines).map_err(failed)? {
             if !lines.is_empty() || start_timeout.is_zero() {
                 // It has started, but never becomes idle.
-                node.process.set_patience(BUSY_NODE_TIMEOUT);
+                node.process.set_idle_timeout(BUSY_NODE_TIMEOUT);
                 break;
             }
-            start_timeout = start_timeout.saturating_sub(program.busy_patience);
+            start_timeout = start_timeout.saturating_sub(program.busy_timeout);
         }
     }
     let has_started = |lines: &[StdoutLine]| expected == 0 || !lines.is_empty();
-    node.wait_until(program.start_patience, lines, has_started)
+    node.wait_until(program.startup_timeout, lines, has_started)
         .map_err(failed)?;
     let is_done = |lines: &[StdoutLine]| {
         let (parsed, malformed) = messages(lines);

@@ -213,9 +213,9 @@ impl<W: Workload> External<'_, W> {
     /// How long a node may be busy at a time. A shim starts its server while it handles `init`.
     pub(super) const fn busy_timeout(&self) -> Duration {
         if self.transport.is_relayed() {
-            self.program.start_patience
+            self.program.startup_timeout
         } else {
-            self.program.busy_patience
+            self.program.busy_timeout
         }
     }
 

@@ -25,14 +25,14 @@ pub struct Program {
     /// The parent folder for the folders of each run's nodes.
     pub folder: PathBuf,
     /// The timeout for a node's response to `init`.
-    pub start_patience: Duration,
+    pub startup_timeout: Duration,
     /// The response timeout: how long a node may be silent while a client waits.
-    pub patience: Duration,
+    pub response_timeout: Duration,
     /// How long a node may be busy with one message. This is longer than any sensible computation,
     /// so that a slow machine is not mistaken for a busy loop.
-    pub busy_patience: Duration,
+    pub busy_timeout: Duration,
     /// How much real time the nodes' timers get when the final reads differ.
-    pub timer_patience: Duration,
+    pub timer_timeout: Duration,
     /// The program that starts a node so that it dies with this process.
     pub guard: Option<PathBuf>,
     /// The names of the nodes.
@@ -109,10 +109,10 @@ impl Program {
             argv,
             dialect,
             folder,
-            start_patience: Duration::from_secs(10),
-            patience: Duration::from_millis(500),
-            busy_patience: Duration::from_secs(3),
-            timer_patience: TIMER_TIMEOUT,
+            startup_timeout: Duration::from_secs(10),
+            response_timeout: Duration::from_millis(500),
+            busy_timeout: Duration::from_secs(3),
+            timer_timeout: TIMER_TIMEOUT,
             guard: None,
             names: NodeNames::default(),
             strict: false,

@@ -33,7 +33,7 @@ const MAX_RELAYS: u32 = 10_000;
 
 /// How long a node that is not a server may take to respond to `init`, on its virtual clock.
 pub(super) fn virtual_init_timeout(program: &Program) -> Duration {
-    program.start_patience.max(MIN_VIRTUAL_INIT_TIMEOUT)
+    program.startup_timeout.max(MIN_VIRTUAL_INIT_TIMEOUT)
 }
 
 impl<W: Workload> External<'_, W> {
@@ -54,7 +54,7 @@ impl<W: Workload> External<'_, W> {
         // Servers share a PID namespace, so they start one by one to get the same ids in every run.
         if traced && !self.transport.is_relayed() {
             let processes = starting.iter_mut().flat_map(|member| &mut member.process);
-            await_startup(processes, self.program.start_patience)?;
+            await_startup(processes, self.program.startup_timeout)?;
         }
         for node in nodes.clone() {
             self.send_init(node)?;
@@ -90,7 +90,7 @@ impl<W: Workload> External<'_, W> {
             if traced {
                 GREETING_TIMEOUT
             } else {
-                self.program.patience
+                self.program.response_timeout
             },
         );
         for node in nodes.clone() {
@@ -116,7 +116,7 @@ impl<W: Workload> External<'_, W> {
         if self.time.simulated().is_some() && !self.transport.is_relayed() {
             virtual_init_timeout(self.program)
         } else {
-            self.program.start_patience
+            self.program.startup_timeout
         }
     }
 
@@ -154,7 +154,7 @@ impl<W: Workload> External<'_, W> {
         let Some(process) = member.process.as_mut() else {
             return Ok(());
         };
-        process.set_patience(timeout);
+        process.set_idle_timeout(timeout);
         member.needs_settling = process.is_traced();
         let mut lines = Vec::new();
         let sent = process.send(&self.ids.stamp(&init), &mut lines);
@@ -314,7 +314,7 @@ impl<W: Workload> External<'_, W> {
         if self.members[node as usize].initialised
             && !std::mem::replace(&mut starting.greeted, true)
         {
-            starting.deadline = self.time.now() + self.program.patience;
+            starting.deadline = self.time.now() + self.program.response_timeout;
             self.send_greeting(node, out);
         }
         let member = &mut self.members[node as usize];

@@ -179,7 +179,7 @@ fn start(
         ..program.launch(node, folder.join("data"), folder.join("stderr"))?
     };
     let timeout = if is_virtual {
-        program.start_patience
+        program.startup_timeout
     } else {
         RESPONSE_TIME
     };

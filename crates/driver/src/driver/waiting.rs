@@ -39,7 +39,7 @@ impl<W: Workload> External<'_, W> {
                 self.record_timeout(request, node);
                 return all;
             }
-            let timeout = self.program.patience;
+            let timeout = self.program.response_timeout;
             let is_responsive = self.members[node as usize].unanswered < MAX_UNANSWERED;
             // Real time is costly, so the wait is much shorter if no earlier wait has produced a response.
             let timeout = match (self.tolerated.waiting_is_useless(), is_responsive) {
@@ -107,7 +107,7 @@ impl<W: Workload> External<'_, W> {
         if changed {
             self.quiescence = Quiescence::default();
         }
-        let timeout = self.program.timer_patience;
+        let timeout = self.program.timer_timeout;
         let no_timers = !self.time.is_real() && self.tolerated.no_timers.load(Ordering::Relaxed);
         let is_quiescent =
             self.quiescence

@@ -35,7 +35,7 @@ pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
     let attempt = || subject.attempt(&plan, Purpose::Shrink, 0, &subject.known());
     let Ok((observed, _)) = program
         .interrupt
-        .within(program.start_patience + TIME_LIMIT, attempt)
+        .within(program.startup_timeout + TIME_LIMIT, attempt)
     else {
         return;
     };

@@ -220,7 +220,7 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<ObservedRun, Incon
     let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &known);
     match program
         .interrupt
-        .within(program.start_patience + TIME_LIMIT, attempt)
+        .within(program.startup_timeout + TIME_LIMIT, attempt)
     {
         Ok((observed, _)) if observed.judged.run.machine_was_busy => Err(Inconclusive::Timeout),
         Ok((observed, _)) => Ok(observed),

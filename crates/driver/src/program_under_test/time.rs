@@ -63,7 +63,7 @@ fn is_slow(period: Nanos) -> bool {
 }
 
 /// Chooses the time mode for the runs of a program, and detects the period of its timers unless the shape
-/// has one. In lockstep, its [`Program::timer_patience`] becomes shorter. If virtual time is not available, returns why.
+/// has one. In lockstep, its [`Program::timer_timeout`] becomes shorter. If virtual time is not available, returns why.
 /// Nodes that die are added to `deaths`.
 ///
 /// # Errors
@@ -142,7 +142,7 @@ pub fn settle_time(
     if is_required || !needs_lockstep(program, machine, shape, &isolated, deaths) {
         shape.time = Time::Virtual;
     } else if shape.period.is_none() {
-        program.timer_patience /= NO_TIMERS_DIVISOR;
+        program.timer_timeout /= NO_TIMERS_DIVISOR;
     }
     Ok(None)
 }
@@ -187,7 +187,7 @@ fn needs_lockstep(
     }
     // Only the responses matter, so final reads that fail or differ get no real time.
     let mut subject = ProgramUnderTest::new(Program {
-        timer_patience: Duration::ZERO,
+        timer_timeout: Duration::ZERO,
         ..program.clone()
     });
     subject.machine = machine.clone();

@@ -265,7 +265,7 @@ impl Process {
 
     /// Sets the idle timeout: how long to wait for the program to become idle before [`Idle::Never`]. Allow more for a
     /// first request: some languages take seconds to start.
-    pub fn set_patience(&mut self, timeout: Duration) {
+    pub fn set_idle_timeout(&mut self, timeout: Duration) {
         self.idle_timeout = timeout;
     }
 

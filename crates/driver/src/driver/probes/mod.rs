@@ -299,7 +299,7 @@ impl Prober {
         if self.simulated || self.network == NetworkKind::Namespaces {
             RESPONSE_TIMEOUT
         } else {
-            self.program.patience
+            self.program.response_timeout
         }
     }
 

@@ -26,7 +26,7 @@ impl ProbeNode {
         timeout: Duration,
     ) -> Result<Self, ExternalError> {
         let mut process = Process::spawn(launch, options)?;
-        process.set_patience(timeout);
+        process.set_idle_timeout(timeout);
         Ok(Self {
             process,
             name: launch.name.clone(),

@@ -30,7 +30,7 @@ impl ProbeCluster {
         let timeout = if self.simulated {
             virtual_init_timeout(program)
         } else {
-            program.start_patience
+            program.startup_timeout
         };
         let until = self.time() + timeout;
         let watch = now();
@@ -50,11 +50,11 @@ impl ProbeCluster {
             }
             while let Some(node) = self.members.iter().position(|member| member.starting)
                 && watch.elapsed()
-                    < program.start_patience
+                    < program.startup_timeout
                         + self.members[node]
                             .node
                             .process
-                            .extension(program.start_patience)
+                            .extension(program.startup_timeout)
             {
                 self.members[node].starting = false;
                 let mut lines = Vec::new();
@@ -77,7 +77,7 @@ impl ProbeCluster {
             return Err(ProbeError::Failed(failure));
         }
         for member in &mut self.members {
-            member.node.process.set_patience(program.busy_patience);
+            member.node.process.set_idle_timeout(program.busy_timeout);
         }
         self.began = now();
         let schema = program.dialect.words();

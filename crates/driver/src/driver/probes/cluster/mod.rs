@@ -153,7 +153,7 @@ impl ProbeCluster {
         }
         if simulated {
             let processes = members.iter_mut().map(|member| &mut member.node.process);
-            await_startup(processes, program.start_patience).map_err(not_started)?;
+            await_startup(processes, program.startup_timeout).map_err(not_started)?;
         }
         let mut cluster = Self {
             log: names
@@ -177,7 +177,7 @@ impl ProbeCluster {
             greeting_timeout: if simulated {
                 GREETING_TIMEOUT
             } else {
-                program.patience
+                program.response_timeout
             },
             pending_acks: 0,
             misaddressed: false,
