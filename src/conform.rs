@@ -123,7 +123,7 @@ fn check_demands(
             Err(RunError::Interrupted) => return Ok(()),
         };
         let name = demand.what.to_owned();
-        let always_fails = observed.fails_whatever_is_asked();
+        let always_fails = observed.fails_regardless_of_requests();
         if observed.judged.run.machine_was_busy {
             report.machine_was_busy = true;
             let checked = &observed.judged.told;

@@ -104,7 +104,8 @@ impl FindingHandler<'_> {
         if reproduction.tries > 0 {
             return reproduction;
         }
-        let why = if !first.observed.is_violation() && first.observed.fails_whatever_is_asked() {
+        let why = if !first.observed.is_violation() && first.observed.fails_regardless_of_requests()
+        {
             "the failure does not depend on the requests"
         } else if self.shrink_for == Some(Duration::ZERO) {
             "--shrink-for is 0s"

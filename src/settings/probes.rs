@@ -151,7 +151,7 @@ impl Probes {
         );
         let mut found = found.map_err(|undetected| match undetected {
             DetectionError::Failed(failure) => SettingsError::Failed(Breach::Node(failure)),
-            DetectionError::NotJudged(why) => SettingsError::Usage(why.to_string()),
+            DetectionError::Uncheckable(why) => SettingsError::Usage(why.to_string()),
         })?;
         if is_cheap {
             prober.add_tasks(&mut found);
@@ -356,7 +356,7 @@ impl Probes {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
         subject.probe_deaths = self.deaths.clone();
-        subject.share_exit_habit(&self.ignores_eof);
+        subject.share_ignores_eof(&self.ignores_eof);
         subject.log_checks = self.log_checks.with(draft.declared.log_patterns().cloned());
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());

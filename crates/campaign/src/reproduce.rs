@@ -75,7 +75,7 @@ impl<'a> Finding<'a> {
     fn depends_on_plan(self, observed: &ObservedRun) -> bool {
         match self {
             Self::Violation(_) | Self::Log(_) | Self::NoRecovery => true,
-            Self::Failure(_) => !observed.fails_whatever_is_asked(),
+            Self::Failure(_) => !observed.fails_regardless_of_requests(),
         }
     }
 

@@ -208,7 +208,7 @@ impl ObservedRun {
     }
 
     /// Whether a node failed before the first request, or in a way that does not depend on the requests.
-    pub fn fails_whatever_is_asked(&self) -> bool {
+    pub fn fails_regardless_of_requests(&self) -> bool {
         self.node_failure().is_some_and(|failure| {
             matches!(
                 failure.kind(),

@@ -218,7 +218,7 @@ pub enum ExternalError {
     /// The program is dead.
     #[error(
         "node {name} died ({}){}{}",
-        format_status(*status), rule_of_exit(*status), format_stderr_tail(last_words)
+        format_status(*status), rule_of_exit(*status), format_stderr_tail(stderr_tail)
     )]
     Died {
         /// The node.
@@ -226,7 +226,7 @@ pub enum ExternalError {
         /// Its exit status, if known.
         status: Option<ExitStatus>,
         /// The last lines of its stderr.
-        last_words: StderrTail,
+        stderr_tail: StderrTail,
         /// The file with its stderr.
         stderr_file: PathBuf,
     },

@@ -130,7 +130,7 @@ fn what_can_be_understood_is_tolerated_and_counted_and_fails_when_strict() {
         ("error-without-code", &VC, Deviation::LooseErrorCode),
         ("foreign", &VC, Deviation::ForeignSender),
         ("stranger", &VC, Deviation::NoReceiver),
-        ("unasked", &VC, Deviation::Unasked),
+        ("unasked", &VC, Deviation::Unsolicited),
         ("twice", &VC, Deviation::Repeated),
         ("early-talk", &THREE, Deviation::EarlyTalk),
         ("storm", &VC, Deviation::NoReceiver),

@@ -95,7 +95,8 @@ deviations! {
     NoReceiver: "messages to somebody who does not exist",
         "take names from node_ids and from src; if they are built in, see --node-names";
     /// A response matched no request of its client.
-    Unasked: "answers that nobody waited for",
+    #[serde(rename = "Unasked")]
+    Unsolicited: "answers that nobody waited for",
         "answer requests only, with the msg_id of the request";
     /// A request was answered a second time.
     Repeated: "requests answered more than once",

@@ -309,7 +309,7 @@ impl<W: Workload> External<'_, W> {
                         let to = self.client_name(client);
                         return self.fail_wrong_client(node, &to, request, frame);
                     }
-                    None => return self.record_deviation(node, Deviation::Unasked, frame),
+                    None => return self.record_deviation(node, Deviation::Unsolicited, frame),
                 },
             }
         } else {
@@ -317,7 +317,7 @@ impl<W: Workload> External<'_, W> {
             // Only a single in-flight request is unambiguous; a wrong guess would blame the store.
             match self.in_flight.get(&client).map(Vec::as_slice) {
                 Some([only]) => *only,
-                _ => return self.record_deviation(node, Deviation::Unasked, frame),
+                _ => return self.record_deviation(node, Deviation::Unsolicited, frame),
             }
         };
         let Some(sent) = self.requests.get_mut(&request) else {

@@ -189,7 +189,7 @@ impl ProgramUnderTest {
     }
 
     /// Shares with other subjects of its program whether the nodes ignore the end of their input.
-    pub fn share_exit_habit(&mut self, ignores_eof: &Arc<AtomicBool>) {
+    pub fn share_ignores_eof(&mut self, ignores_eof: &Arc<AtomicBool>) {
         lock(&self.stats).tolerated.ignores_eof = Arc::clone(ignores_eof);
     }
 

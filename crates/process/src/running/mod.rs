@@ -439,7 +439,7 @@ impl Process {
         ExternalError::Died {
             name: self.name.clone(),
             status: self.status,
-            last_words: read_stderr_tail(&self.stderr_file),
+            stderr_tail: read_stderr_tail(&self.stderr_file),
             stderr_file: self.stderr_file.clone(),
         }
     }

@@ -29,7 +29,7 @@ pub enum DetectionError {
     /// The node failed before the first request, or at every request.
     Failed(NodeFailure),
     /// Not returned any more: all of Maelstrom's workloads can be checked.
-    NotJudged(Uncheckable),
+    Uncheckable(Uncheckable),
 }
 
 /// A healthy node that cannot be checked.
@@ -235,7 +235,7 @@ impl Prober {
                 matches!(failure.kind(), FailureKind::Output | FailureKind::Death)
                     || self.misaddressed
             }
-            Err(DetectionError::NotJudged(_)) => false,
+            Err(DetectionError::Uncheckable(_)) => false,
         };
         if !may_rename || !may_do_better {
             return first;
