@@ -202,8 +202,8 @@ impl Options {
         program.startup_timeout = self.startup_timeout.unwrap_or(usual);
         program.strict = self.strict.unwrap_or_default();
         if let Some(millis) = self.response_timeout_ms {
-            program.patience = Duration::from_millis(millis.into());
-            program.timer_timeout = program.patience * 25;
+            program.response_timeout = Duration::from_millis(millis.into());
+            program.timer_timeout = program.response_timeout * 25;
         }
         if let Some(names) = &self.node_names {
             program.names.clone_from(names);

@@ -306,7 +306,7 @@ fn nodes_that_stay_apart_are_not_waited_for_long() {
         let program = Program {
             timer_timeout: Duration::from_mins(1),
             // On a busy machine a node may take long to become idle.
-            patience: Duration::from_secs(30),
+            response_timeout: Duration::from_secs(30),
             busy_timeout: Duration::from_mins(1),
             ..Program::new(argv, Dialect::Vc, folder.clone())
         };
