@@ -114,7 +114,7 @@ fn what_must_not_be_there_is_not_there() {
             &[
                 "Purpose::Repeat",
                 "Purpose::Search",
-                "Search::new",
+                "Campaign::new",
                 "Engine",
                 "SubjectResult",
                 "ProgramUnderTest",

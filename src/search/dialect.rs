@@ -62,8 +62,8 @@ impl<'a> DialectSearch<'a> {
             name: subject.dialect().name().to_owned(),
             command_line: program.profile.command_line().to_owned(),
         };
-        let campaign = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
-        let mut engine = Plans::begin(context, rule, under_test, campaign, request.clone(), kept)?;
+        let state = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
+        let mut engine = Plans::begin(context, rule, under_test, state, request.clone(), kept)?;
         engine.target.assumptions = settings.assumptions();
         Ok(Self {
             context,
@@ -81,7 +81,7 @@ impl<'a> DialectSearch<'a> {
     pub(super) fn progress(&self) -> Progress {
         let mut progress = self.engine.progress();
         // It ends the check of all dialects, too.
-        progress.has_certain_finding |= self.engine.target.search.error.is_some();
+        progress.has_certain_finding |= self.engine.target.campaign.error.is_some();
         progress
     }
 
@@ -107,7 +107,7 @@ impl<'a> DialectSearch<'a> {
         }
         let mut refuted = self.prepared.settings.guesses();
         refuted.retain(|guess| shared.contains(guess) || plans.refuted.contains(guess));
-        if refuted == self.withdrawn || plans.search.rule.interrupt.is_raised() {
+        if refuted == self.withdrawn || plans.campaign.rule.interrupt.is_raised() {
             return Ok(());
         }
         if job.policy().plans_runs && !self.engine.groups.is_empty() {
@@ -119,7 +119,7 @@ impl<'a> DialectSearch<'a> {
         self.prepared
             .subject
             .set_recovery_check(narrowed.checks_recovery);
-        plans.search.narrow(
+        plans.campaign.narrow(
             &*self.prepared.subject,
             &narrowed.shape,
             narrowed.levels(),
@@ -135,7 +135,7 @@ impl<'a> DialectSearch<'a> {
         for mut checked in take_results(&mut self.engine, |checked, finding| {
             add_inferences(checked, finding, &prepared.settings);
         }) {
-            let search = &self.engine.target.search;
+            let search = &self.engine.target.campaign;
             add_figures(&mut checked, program, prepared, search);
             checked.basis.excluded = PlanScope::of_program(prepared, &self.withdrawn).exclusions();
             let repeat =

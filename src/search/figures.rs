@@ -1,7 +1,7 @@
 //! Adds what is known about a program to its results.
 
 use sibcheck_base::numbers::count;
-use sibcheck_campaign::{CampaignState, Search};
+use sibcheck_campaign::{Campaign, CampaignState};
 use sibcheck_checkers::Claim;
 use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_results::{
@@ -82,14 +82,14 @@ fn broken_claim(
     PreparedProgram {
         facts, settings, ..
     }: &PreparedProgram,
-    campaign: &CampaignState,
+    state: &CampaignState,
 ) -> Option<String> {
     let has_stale_read =
         facts.has_failed(Experiment::Quorum) || facts.has_failed(Experiment::QuorumInPartition);
     // Without messages these experiments fail whatever was read.
     (has_stale_read
         && settings.shape.claim != Claim::Quorum
-        && !campaign.coverage().has_no_peer_traffic())
+        && !state.coverage().has_no_peer_traffic())
     .then(|| "a trial run had a stale read; to forbid that: --claim quorum".to_owned())
 }
 
@@ -134,9 +134,9 @@ pub(super) fn add_figures(
     checked: &mut SubjectResult,
     program: &SelectedProgram,
     prepared: &PreparedProgram,
-    search: &Search,
+    campaign: &Campaign,
 ) {
-    let campaign = search.campaign();
+    let state = campaign.state();
     let PreparedProgram {
         subject,
         details,
@@ -144,7 +144,7 @@ pub(super) fn add_figures(
         ..
     } = prepared;
     let declared = &details.declared;
-    let nodes = campaign.shape.nodes;
+    let nodes = state.shape.nodes;
     let nodes_because = match (&facts.topics[&Topic::Nodes], declared.claim) {
         _ if prepared.request.policy.is_small && nodes == 1 => None,
         (Fact::Observed(evidence), _) => Some(evidence.clone()),
@@ -172,11 +172,11 @@ pub(super) fn add_figures(
                    to work, respond with error 10, or give --dialect";
         checked.basis.warnings.push(why.to_owned());
     }
-    if declared.has_namespaces() && campaign.coverage().has_no_peer_traffic() {
+    if declared.has_namespaces() && state.coverage().has_no_peer_traffic() {
         let why = "no packet went from one node to another; if they look for their peers on localhost, give --localhost-ports";
         checked.basis.warnings.push(why.to_owned());
     }
-    if campaign.shape.time == Time::Lockstep
+    if state.shape.time == Time::Lockstep
         && prepared.settings.faults.contains(&FaultName::Crash)
         && checked.proof.is_none()
     {
@@ -186,7 +186,7 @@ pub(super) fn add_figures(
             .push("without --time virtual, nodes crash only when they are idle".to_owned());
     }
     if checked.proof.is_none() {
-        checked.basis.broken_promises = broken_claim(prepared, campaign);
+        checked.basis.broken_promises = broken_claim(prepared, state);
     }
     checked.basis.log_patterns = subject.log_checks.counts();
     add_effects_of_faults(checked, prepared);
@@ -202,7 +202,7 @@ pub(super) fn add_figures(
         checked.basis.inferred_faults.extend(usual);
     }
     checked.basis.has_random_addresses =
-        campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
+        state.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
     checked.program = Some(ProgramFigures {
         command_line: subject.command_line().to_owned(),
         names_flag: details.program.names.flag(),
@@ -212,11 +212,11 @@ pub(super) fn add_figures(
             .as_ref()
             .unwrap_or(subject.dialect())
             .clone(),
-        time: campaign.shape.time,
+        time: state.shape.time,
         clock_refused: details.clock_refused.clone(),
         leaks: subject.leaks(),
         real_time_because: subject.real_time_because(),
-        levels: campaign.levels.clone(),
+        levels: state.levels.clone(),
         nodes_because,
         messages: subject.delivered(),
         sent: subject.sent(),
@@ -233,6 +233,6 @@ pub(super) fn add_figures(
                 first,
             })
             .collect(),
-        refused: search.error.clone(),
+        refused: campaign.error.clone(),
     });
 }

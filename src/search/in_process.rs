@@ -86,11 +86,11 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             flags: String::new(),
         };
         let levels = single_level(shape.faults.clone(), shape.bursts);
-        let campaign = CampaignState::new(shape.clone(), levels, job.first_seed(0));
+        let state = CampaignState::new(shape.clone(), levels, job.first_seed(0));
         let mut request = ScheduleRequest::default();
         request.policy = job.policy();
         request.runs.extend(self.runs);
-        Plans::begin(self.context, rule, under_test, campaign, request, kept)
+        Plans::begin(self.context, rule, under_test, state, request, kept)
     }
 }
 
@@ -124,7 +124,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
                     checked
                         .basis
                         .levels
-                        .clone_from(&engine.target.search.campaign().levels);
+                        .clone_from(&engine.target.campaign.state().levels);
                 }
                 engine.target.complete_passed(&mut checked);
                 if job.share() != Shard::WHOLE {
@@ -134,7 +134,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
                 results.report.subjects.push(checked);
             }
             results.repeats.push(Job {
-                runs: engine.target.search.runs_to_repeat(),
+                runs: engine.target.campaign.runs_to_repeat(),
                 ..job.clone()
             });
         }

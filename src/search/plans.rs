@@ -7,7 +7,7 @@ use sibcheck_base::{
     outside::{self, Outside},
 };
 use sibcheck_campaign::{
-    Assumptions, Breach, CampaignState, FailureOrigin, FirstFailure, Search, Subject, kept,
+    Assumptions, Breach, Campaign, CampaignState, FailureOrigin, FirstFailure, Subject, kept,
     schedule::{ScheduleRequest, Sizes},
 };
 use sibcheck_engine::{
@@ -46,7 +46,7 @@ pub(super) struct Plans<'a, S> {
     context: SearchContext<'a>,
     under_test: NamedSubject<S>,
     /// Which plans are run.
-    pub(super) search: Search,
+    pub(super) campaign: Campaign,
     /// What they demand although it was not declared.
     pub(super) assumptions: Assumptions,
     /// The guesses that its findings need.
@@ -63,7 +63,7 @@ impl<'a, S: Subject> Plans<'a, S> {
         context: SearchContext<'a>,
         rule: &StopRule,
         under_test: NamedSubject<S>,
-        campaign: CampaignState,
+        state: CampaignState,
         mut request: ScheduleRequest,
         mut kept: KeptPlans<'a, S>,
     ) -> Result<Engine<Self>, Failure> {
@@ -78,12 +78,12 @@ impl<'a, S: Subject> Plans<'a, S> {
                 request.shard
             )));
         }
-        let shape = campaign.shape.clone();
+        let shape = state.shape.clone();
         let cases = std::mem::take(&mut kept.cases);
         let mut plans = Self {
-            search: Search::new(
+            campaign: Campaign::new(
                 &*under_test.subject,
-                campaign,
+                state,
                 request,
                 rule.clone(),
                 job.threads(),
@@ -100,7 +100,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             context.observer.announce(&format!(
                 "checking {}: {}",
                 plans.title(),
-                announcement(&plans.search)
+                announcement(&plans.campaign)
             ));
         }
         plans.open_files(&shape)?;
@@ -127,10 +127,10 @@ impl<'a, S: Subject> Plans<'a, S> {
             command_line,
         } = &self.under_test;
         if job.save_first {
-            subject.watch(self.search.first_plan(&**subject));
+            subject.watch(self.campaign.first_plan(&**subject));
         }
         if let Some(root) = job.pool_folder() {
-            let replaces_disks = self.search.request().replaces_disks;
+            let replaces_disks = self.campaign.request().replaces_disks;
             let folder = PoolFolder::open(
                 &root,
                 (name, command_line),
@@ -138,7 +138,7 @@ impl<'a, S: Subject> Plans<'a, S> {
                 shape,
                 replaces_disks,
             )?;
-            self.search.pool().saved = folder.saved_plans(observer);
+            self.campaign.pool().saved = folder.saved_plans(observer);
             self.pool_folder = Some(folder);
         }
         Ok(())
@@ -146,7 +146,7 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// Saves the plans that the pool has got.
     pub(super) fn save_pool(&mut self) -> Result<(), Failure> {
-        let added = std::mem::take(&mut self.search.pool().added);
+        let added = std::mem::take(&mut self.campaign.pool().added);
         let Some(folder) = &self.pool_folder else {
             return Ok(());
         };
@@ -159,7 +159,7 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// Returns the error of the machine that has ended the search, for a result that cannot report it.
     pub(super) fn take_error(&mut self) -> Result<(), Failure> {
-        self.search
+        self.campaign
             .error
             .take()
             .map_or(Ok(()), |why| Err(Failure::machine(why)))
@@ -167,11 +167,11 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// The result of the runs so far, without a finding.
     fn summary(&self, elapsed: Duration) -> SubjectResult {
-        let CampaignState { shape, tally, .. } = self.search.campaign();
+        let CampaignState { shape, tally, .. } = self.campaign.state();
         SubjectResult {
             store: self.under_test.subject.capabilities().built_in,
             shape: shape.clone(),
-            runs: self.search.planned_runs(),
+            runs: self.campaign.planned_runs(),
             tally: tally.clone(),
             elapsed,
             saved_first: None,
@@ -185,8 +185,8 @@ impl<'a, S: Subject> Plans<'a, S> {
                 } else {
                     Vec::new()
                 },
-                other_runs: self.search.other_runs(),
-                fewest_runs: Some(self.search.request().sizes.fewest_runs(shape)),
+                other_runs: self.campaign.other_runs(),
+                fewest_runs: Some(self.campaign.request().sizes.fewest_runs(shape)),
                 ..Basis::default()
             },
         }
@@ -194,34 +194,35 @@ impl<'a, S: Subject> Plans<'a, S> {
 
     /// Completes a result if its runs have passed: with what the time has left out, and with the first run if that is wanted.
     pub(super) fn complete_passed(&self, checked: &mut SubjectResult) {
-        let search = &self.search;
-        if checked.proof.is_some() || search.error.is_some() || search.request().policy.is_small {
+        let campaign = &self.campaign;
+        if checked.proof.is_some() || campaign.error.is_some() || campaign.request().policy.is_small
+        {
             return;
         }
-        let left_out = search.left_out(&*self.under_test.subject);
+        let left_out = campaign.left_out(&*self.under_test.subject);
         if !left_out.is_empty() {
             checked
                 .basis
                 .warnings
                 .insert(0, format!("no time for: {}", left_out.join(", ")));
         }
-        if !search.rule.interrupt.is_raised() {
-            checked.basis.was_ended_by_time = search.progress().default_time.is_some();
+        if !campaign.rule.interrupt.is_raised() {
+            checked.basis.was_ended_by_time = campaign.progress().default_time.is_some();
             checked.saved_first = self.context.job.save_first.then(|| self.save_first());
         }
     }
 
     /// Saves the first run of the lowest fault level.
     fn save_first(&self) -> Result<PathBuf, String> {
-        let search = &self.search;
+        let campaign = &self.campaign;
         let subject = &*self.under_test.subject;
-        let (first, observed) = search
+        let (first, observed) = campaign
             .first_run(subject)
             .map_err(|error| error.to_string())?;
-        let seed = search
-            .campaign()
+        let seed = campaign
+            .state()
             .seed
-            .wrapping_add(search.request().rounds().start);
+            .wrapping_add(campaign.request().rounds().start);
         self.context
             .observer
             .save(&SavedRuns::single(subject, seed, &first, &observed))
@@ -230,7 +231,7 @@ impl<'a, S: Subject> Plans<'a, S> {
 
 /// Whether an engine has a result. Planned runs have none until they are finished.
 pub(super) fn has_result<S: Subject>(engine: &Engine<Plans<'_, S>>) -> bool {
-    !engine.target.search.request().policy.plans_runs || engine.progress().is_finished
+    !engine.target.campaign.request().policy.plans_runs || engine.progress().is_finished
 }
 
 /// Takes the results of an engine: one for each finding, or one if there is none. `explain` adds what a finding rests on.
@@ -282,10 +283,10 @@ pub(super) fn take_results<S: Subject>(
 }
 
 /// A phrase on how much a check will run.
-fn announcement(search: &Search) -> String {
-    let CampaignState { shape, levels, .. } = search.campaign();
-    let request = search.request();
-    let mut runs = match search.planned_runs() {
+fn announcement(campaign: &Campaign) -> String {
+    let CampaignState { shape, levels, .. } = campaign.state();
+    let request = campaign.request();
+    let mut runs = match campaign.planned_runs() {
         runs if request.policy.is_small => count(runs, "small run"),
         _ if request.runs.is_empty() => "as many runs as fit in the time".to_owned(),
         runs => count(runs, "run"),
@@ -317,7 +318,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             .begin_task(&format!("replaying {path}"));
         Ok(self
             .kept
-            .replay(case, &self.search.campaign().shape, self.context)?
+            .replay(case, &self.campaign.state().shape, self.context)?
             .map(|(failure, subject)| {
                 let variant = failure
                     .variant
@@ -333,17 +334,19 @@ impl<S: Subject> Target for Plans<'_, S> {
     /// Runs the queued rounds, however long that takes: to stop by the clock would change the order of runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
         let SearchContext { job, observer } = self.context;
-        let has_total = job.policy().plans_runs && !self.search.request().runs.is_empty();
-        let mut on_run =
-            observer.begin_runs(&self.title(), has_total.then(|| self.search.planned_runs()));
-        on_run(self.search.counted_runs(), self.search.other_runs());
-        let failures = self.search.advance(&*self.under_test.subject, on_run);
-        for why in self.search.pool().skipped.drain(..) {
+        let has_total = job.policy().plans_runs && !self.campaign.request().runs.is_empty();
+        let mut on_run = observer.begin_runs(
+            &self.title(),
+            has_total.then(|| self.campaign.planned_runs()),
+        );
+        on_run(self.campaign.counted_runs(), self.campaign.other_runs());
+        let failures = self.campaign.advance(&*self.under_test.subject, on_run);
+        for why in self.campaign.pool().skipped.drain(..) {
             observer.note(&why);
         }
         let failure = |mut first: FirstFailure| {
             #[cfg(feature = "programs")]
-            match &self.search.origin {
+            match &self.campaign.origin {
                 // No seed alone gives the plans of an open search, nor those that follow from earlier runs.
                 _ if !job.policy().plans_runs => first.command = job.to_string(),
                 Some(FailureOrigin {
@@ -393,13 +396,13 @@ impl<S: Subject> Target for Plans<'_, S> {
         };
         let (which, own_subject) = kept.unzip();
         if which.is_some() {
-            self.search.count_failure(&first);
+            self.campaign.count_failure(&first);
         }
         let subject = own_subject.as_ref().unwrap_or(&self.under_test.subject);
-        let finding = handler.follow_up(subject, self.search.jobs, &first, needs, which);
+        let finding = handler.follow_up(subject, self.campaign.jobs, &first, needs, which);
         let proof = &finding.proof;
         let guesses = &finding.needs.guarantees;
-        self.search
+        self.campaign
             .rule
             .account
             .add(Account::SHRINKING, proof.shrunk.tries, Duration::ZERO);
@@ -421,7 +424,7 @@ impl<S: Subject> Target for Plans<'_, S> {
     }
 
     fn progress(&self) -> Progress {
-        let mut progress = self.search.progress();
+        let mut progress = self.campaign.progress();
         progress.is_finished |= self.has_node_failure;
         progress
     }

@@ -1,7 +1,7 @@
 //! The jobs that repeat a search, or a part of it. None of them declares what was only guessed.
 
 use sibcheck_base::fault_name::FaultName;
-use sibcheck_campaign::{Planner as _, Search, WantedFaults, schedule::Sizes};
+use sibcheck_campaign::{Campaign, Planner as _, WantedFaults, schedule::Sizes};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::Shard;
 use sibcheck_results::{Report, SubjectResult};
@@ -98,7 +98,7 @@ pub(super) fn of_dialect(
     program: &SelectedProgram,
     dialect: &NamedDialect,
     prepared: &PreparedProgram,
-    search: &Search,
+    campaign: &Campaign,
     checked: &mut SubjectResult,
 ) -> Job {
     let policy = prepared.request.policy;
@@ -116,14 +116,14 @@ pub(super) fn of_dialect(
     base.dialect = Some(dialect.clone());
     base.limits = None;
     base.no_kept = job.no_kept;
-    base.runs = search.runs_to_repeat();
+    base.runs = campaign.runs_to_repeat();
     // Each small run has a seed of its own.
     if let Some(proof) = &checked.proof
         && policy.is_small
     {
         base.seed = proof.seed;
     }
-    let shape = &search.campaign().shape;
+    let shape = &campaign.state().shape;
     let excuses_faults = checked.excuses_faults();
     let with_size = |size: Option<&Shape>| {
         if program.has_file {
@@ -136,7 +136,7 @@ pub(super) fn of_dialect(
         options: with_size((prepared.request.sizes == Sizes::Fixed).then_some(shape)),
         ..base.clone()
     };
-    if let (Some(proof), Some(origin)) = (&mut checked.proof, &search.origin) {
+    if let (Some(proof), Some(origin)) = (&mut checked.proof, &campaign.origin) {
         let single_run = |options| Job {
             options,
             seed: proof.seed,

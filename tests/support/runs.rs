@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignState, CheckedRun, FirstFailure, Planner as _, Purpose, Search, Subject, Tally,
+    Campaign, CampaignState, CheckedRun, FirstFailure, Planner as _, Purpose, Subject, Tally,
     reproduce_and_shrink, schedule::ScheduleRequest, single_level,
 };
 use sibcheck_checkers::{History, history::Action};
@@ -20,20 +20,20 @@ use sibcheck_stores::Store;
 /// Makes this many runs at each fault level, or fewer if one fails.
 pub(crate) fn until_failure(
     subject: &impl Subject,
-    campaign: CampaignState,
+    state: CampaignState,
     runs: u64,
     jobs: usize,
-) -> (Search, Option<FirstFailure>) {
+) -> (Campaign, Option<FirstFailure>) {
     let mut request = ScheduleRequest::default();
     request.runs.push(runs);
     let rule = StopRule::until_finding(Interrupt::default());
-    let mut search = Search::new(subject, campaign, request, rule, jobs);
+    let mut campaign = Campaign::new(subject, state, request, rule, jobs);
     let mut failure = None;
-    while failure.is_none() && !search.progress().is_finished {
-        failure = search.advance(subject, Box::new(|_, _| {})).pop();
+    while failure.is_none() && !campaign.progress().is_finished {
+        failure = campaign.advance(subject, Box::new(|_, _| {})).pop();
     }
-    assert_eq!(search.error, None);
-    (search, failure)
+    assert_eq!(campaign.error, None);
+    (campaign, failure)
 }
 
 /// Runs of a built-in store from consecutive seeds, with all faults of their bounds at once.
@@ -55,14 +55,14 @@ impl Runs {
     /// Makes them, up to the first failure.
     pub(crate) fn run(&self) -> (Tally, Option<FirstFailure>) {
         let levels = single_level(self.shape.faults.clone(), self.shape.bursts);
-        let campaign = CampaignState::new(self.shape.clone(), levels, self.seed);
-        let (search, failure) = until_failure(
+        let state = CampaignState::new(self.shape.clone(), levels, self.seed);
+        let (campaign, failure) = until_failure(
             &StoreUnderTest::from(self.store),
-            campaign,
+            state,
             self.runs,
             self.threads,
         );
-        (search.campaign().tally.clone(), failure)
+        (campaign.state().tally.clone(), failure)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Campaigns: many runs of one subject with plans drawn from consecutive seeds, until one fails.
 //!
-//! A [`Subject`] is an in-process store or an external program. A search runs the plans of its
+//! A [`Subject`] is an in-process store or an external program. A [`Campaign`] runs the plans of its
 //! `schedule`, and [`reproduce_and_shrink`] replays and shrinks what it finds. Memory does not grow with the number of
 //! runs: each is checked, counted and dropped. The result does not depend on the number of threads.
 //!
@@ -23,7 +23,6 @@ mod of_store;
 mod planner;
 mod reproduce;
 pub mod schedule;
-mod search;
 mod shrink_limit;
 mod situations;
 
@@ -31,7 +30,7 @@ mod subject;
 mod tally;
 
 pub use assumptions::Assumptions;
-pub use campaign::CampaignState;
+pub use campaign::{Campaign, CampaignState, FailureOrigin, OnRun};
 pub use capabilities::{ObservedFeatures, SubjectCapabilities};
 pub use checked_run::{CheckedRun, RunError, check_run};
 pub use coverage::{Coverage, Gap};
@@ -43,7 +42,6 @@ pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
 pub use planner::Planner;
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
-pub use search::{FailureOrigin, OnRun, Search};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use sibcheck_engine::{NoShard, Shard};
 pub use situations::Situations;

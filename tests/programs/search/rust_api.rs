@@ -8,7 +8,7 @@ use std::{path::PathBuf, time::Duration};
 use sibcheck::workloads::Dialect;
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignState, FirstFailure, Search, WantedFaults, fault_levels, reproduce_and_shrink,
+    Campaign, CampaignState, FirstFailure, WantedFaults, fault_levels, reproduce_and_shrink,
 };
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
@@ -27,7 +27,7 @@ fn subject(node: &str, jobs: usize) -> ProgramUnderTest {
     ProgramUnderTest::new(Program::new(argv, Dialect::Vc, folder))
 }
 
-fn campaign(subject: &ProgramUnderTest, jobs: usize) -> (Search, Option<FirstFailure>) {
+fn campaign(subject: &ProgramUnderTest, jobs: usize) -> (Campaign, Option<FirstFailure>) {
     let shape = Shape::of_program(Dialect::Vc, 1);
     let wanted = WantedFaults::Named(vec![FaultName::Pause]);
     let levels = fault_levels(&wanted, &shape.faults, true);
@@ -42,20 +42,17 @@ fn the_number_of_runs_at_once_changes_nothing() {
     for node in [CORRECT, LOSSY] {
         let summary_with = |jobs| {
             let subject = subject(node, jobs);
-            let (search, found) = campaign(&subject, jobs);
-            let campaign = search.campaign();
+            let (campaign, found) = state(&subject, jobs);
+            let state = campaign.state();
             let found = found.map(|found| (found.seed, found.plan, found.observed.trace));
             let statistics = (subject.delivered(), subject.tolerated(), subject.leaks());
             let folder = format!("library-{node}-{jobs}");
             let text = format!(
                 "{:?} {:?} {found:?} {statistics:?}",
-                campaign.tally, campaign.levels
+                state.tally, state.levels
             );
             // The runs differ only in the nodes' folders.
-            (
-                campaign.tally.runs(Outcome::Valid),
-                text.replace(&folder, ""),
-            )
+            (state.tally.runs(Outcome::Valid), text.replace(&folder, ""))
         };
         let alone = summary_with(1);
         assert_eq!(alone, summary_with(3), "{node}");
@@ -69,9 +66,9 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
         return;
     }
     let subject = subject(LOSSY, 0);
-    let (search, found) = campaign(&subject, 2);
+    let (campaign, found) = state(&subject, 2);
     let first = found.unwrap();
-    assert!(search.campaign().levels.iter().any(|level| level.failed));
+    assert!(campaign.state().levels.iter().any(|level| level.failed));
     assert!(
         first.command.contains(&format!(" --seed {} ", first.seed)),
         "{}",

@@ -112,7 +112,7 @@ impl Task {
 /// How far the sequence has been queued.
 pub(crate) struct Schedule {
     pub(crate) request: ScheduleRequest,
-    pub(crate) campaign: CampaignState,
+    pub(crate) state: CampaignState,
     /// The queued runs that have not started.
     pub(crate) queue: VecDeque<Task>,
     pub(crate) pool: PlanPool,
@@ -133,7 +133,7 @@ impl Schedule {
     /// The schedule of a campaign. `has_time` tells whether the user has limited its time.
     pub(crate) fn new(
         subject: &impl Subject,
-        campaign: CampaignState,
+        state: CampaignState,
         mut request: ScheduleRequest,
         has_time: bool,
     ) -> Self {
@@ -151,7 +151,7 @@ impl Schedule {
                 .zip(first_calls)
                 .map(|(_, calls)| calls)
                 .sum();
-            let is_weighted = rounds.start > request.first_weighted_round(&campaign.shape);
+            let is_weighted = rounds.start > request.first_weighted_round(&state.shape);
             let weighted = u128::from(rounds.start) * u128::from(weight) / 100;
             u128::from(first).max(if is_weighted { weighted } else { 0 })
         };
@@ -167,7 +167,7 @@ impl Schedule {
                 ),
                 _ => rounds.end,
             },
-            next_runs: vec![rounds.start; campaign.levels.len()],
+            next_runs: vec![rounds.start; state.levels.len()],
             runs_left: if request.policy.plans_runs {
                 u64::MAX
             } else {
@@ -179,7 +179,7 @@ impl Schedule {
                 uniform_calls,
             ),
             request,
-            campaign,
+            state,
         };
         schedule.update_planned();
         schedule
@@ -195,7 +195,7 @@ impl Schedule {
         self.has_reached(
             self.request
                 .sizes
-                .fewest_runs(&self.campaign.shape)
+                .fewest_runs(&self.state.shape)
                 .min(self.end),
         )
     }
@@ -269,11 +269,11 @@ impl Schedule {
     /// Replaces the rest of the sequence by a run of the first size at each level that a verdict still lacks.
     pub(crate) fn queue_for_verdict(&mut self, subject: &impl Subject) {
         self.queue.clear();
-        for level in &mut self.campaign.levels {
+        for level in &mut self.state.levels {
             level.planned = level.done();
         }
-        for (at, level) in self.campaign.levels.iter().enumerate() {
-            let needs_more = self.request.may_add_runs(&self.campaign.shape)
+        for (at, level) in self.state.levels.iter().enumerate() {
+            let needs_more = self.request.may_add_runs(&self.state.shape)
                 && level.done() > 0
                 && !level.idle().is_empty();
             let is_allowed = needs_more
@@ -281,9 +281,9 @@ impl Schedule {
                     .request
                     .end_of_level(at)
                     .is_none_or(|end| level.done() < end);
-            if is_allowed && self.campaign.coverage().may_gain_from_runs(level) {
+            if is_allowed && self.state.coverage().may_gain_from_runs(level) {
                 let mut task = self.level_task(subject, at, level.done());
-                task.bounds = self.request.sizes.of_run(self.campaign.level_shape(at), 0);
+                task.bounds = self.request.sizes.of_run(self.state.level_shape(at), 0);
                 self.queue.push_back(task);
             }
         }
@@ -311,11 +311,11 @@ impl Schedule {
         } else {
             number
         };
-        let seed = self.campaign.seed.wrapping_add(offset);
+        let seed = self.state.seed.wrapping_add(offset);
         // Each size is first tried at the lowest level, where it costs least.
         let size = number.saturating_sub(u64::from(level > 0));
         let mut bounds = with_mixed_faults(
-            sizes.of_run(self.campaign.level_shape(level), size),
+            sizes.of_run(self.state.level_shape(level), size),
             policy,
             &mut random_of(seed),
         );
@@ -327,7 +327,7 @@ impl Schedule {
             condense(&mut first, &bounds);
             plan = Some(first);
         }
-        let mut disk_faults = self.campaign.levels[level].faults.clone();
+        let mut disk_faults = self.state.levels[level].faults.clone();
         disk_faults.retain(|fault| fault.damages_files());
         Task {
             supplier: Supplier::Level(level),
@@ -342,7 +342,7 @@ impl Schedule {
 
     /// Queues the runs that the levels lack up to this round.
     fn queue_levels(&mut self, subject: &impl Subject, round: u64) {
-        for level in 0..self.campaign.levels.len() {
+        for level in 0..self.state.levels.len() {
             while self.next_runs[level] < self.runs_of_level(level, round + 1).min(round + 1) {
                 self.enqueue(self.level_task(subject, level, self.next_runs[level]));
                 self.next_runs[level] += 1;
@@ -364,7 +364,7 @@ impl Schedule {
                 self.call_source(subject, at, true);
             }
         }
-        let first_weighted = Some(self.request.first_weighted_round(&self.campaign.shape));
+        let first_weighted = Some(self.request.first_weighted_round(&self.state.shape));
         while let Some(at) = self
             .ledger
             .next_source(|at| own_rounds[at] >= first_weighted)
@@ -395,9 +395,9 @@ impl Schedule {
             .take(MAX_QUEUED_PLANS);
         self.queue.extend(plans.map(|plan| Task {
             supplier: Supplier::Saved,
-            level: Some(self.campaign.highest_level()),
+            level: Some(self.state.highest_level()),
             seed: plan.network.seed,
-            bounds: self.campaign.shape.clone(),
+            bounds: self.state.shape.clone(),
             plan: Some(plan),
             disk_faults: Vec::new(),
             estimate: 0,
@@ -421,24 +421,24 @@ impl Schedule {
         let is_scenario = source.kind == SourceKind::Scenario;
         // Directed plans do not wait for servers in real time.
         let can_be_directed = capabilities.is_program
-            && !(capabilities.has_long_runs() && self.campaign.shape.time == Time::Real);
+            && !(capabilities.has_long_runs() && self.state.shape.time == Time::Real);
         if capabilities.is_steady
             || !is_scenario && !can_be_directed
             || self.request.policy.is_small && source.kind != SourceKind::Race
         {
             return Vec::new();
         }
-        let Some(level) = (0..self.campaign.levels.len())
-            .rfind(|level| self.request.runs.get(*level) != Some(&0))
+        let Some(level) =
+            (0..self.state.levels.len()).rfind(|level| self.request.runs.get(*level) != Some(&0))
         else {
             return Vec::new();
         };
-        let mut bounds = self.campaign.level_shape(level);
+        let mut bounds = self.state.level_shape(level);
         // Many small scenarios test more failovers than a few large ones.
         if is_scenario && !bounds.has_leader() {
             bounds = self.request.sizes.of_run(bounds, number);
         }
-        let seed = self.campaign.seed.wrapping_add(number);
+        let seed = self.state.seed.wrapping_add(number);
         let input = SourceInput {
             subject,
             capabilities,
@@ -482,13 +482,13 @@ impl Schedule {
             return rounds;
         }
         self.request.end_of_level(at).unwrap_or_else(|| {
-            let level = &self.campaign.levels[at];
+            let level = &self.state.levels[at];
             // Among long runs, those without faults are the short ones, and have the most contention.
-            let spares_leader = self.campaign.shape.has_leader()
+            let spares_leader = self.state.shape.has_leader()
                 && !hits_leaders(level)
-                && at < self.campaign.highest_level()
+                && at < self.state.highest_level()
                 && !self.request.has_long_runs;
-            let has_no_effect = at > 0 && self.campaign.coverage().has_nothing_to_affect(level);
+            let has_no_effect = at > 0 && self.state.coverage().has_nothing_to_affect(level);
             if spares_leader || has_no_effect {
                 1
             } else {
@@ -503,11 +503,11 @@ impl Schedule {
             let rounds = self
                 .request
                 .sizes
-                .fewest_runs(&self.campaign.shape)
+                .fewest_runs(&self.state.shape)
                 .max(self.round.unwrap_or(0));
-            for at in 0..self.campaign.levels.len() {
+            for at in 0..self.state.levels.len() {
                 let end = self.runs_of_level(at, rounds);
-                self.campaign.levels[at].planned = end.saturating_sub(self.request.rounds().start);
+                self.state.levels[at].planned = end.saturating_sub(self.request.rounds().start);
             }
         }
     }
@@ -519,13 +519,13 @@ impl Schedule {
         }
         Some(
             match self
-                .campaign
+                .state
                 .levels
                 .iter()
                 .filter(|level| hits_leaders(level))
                 .count()
             {
-                _ if !self.campaign.shape.has_leader() => DEFAULT_TIME,
+                _ if !self.state.shape.has_leader() => DEFAULT_TIME,
                 0 | 1 => LEADER_TIMES[0],
                 _ => LEADER_TIMES[1],
             },

@@ -1,4 +1,4 @@
-//! Executes one run of a search, on any thread.
+//! Executes one run of a campaign, on any thread.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -15,7 +15,7 @@ use crate::{
     schedule::{ScheduleRequest, Supplier, Task, kind::SourceKind, plan_pool::add_outcomes},
 };
 
-/// A task and what came of it.
+/// A task and its result.
 pub(super) struct TaskResult<S: Subject> {
     pub(super) task: Task,
     pub(super) elapsed: Duration,

@@ -3,7 +3,7 @@
 use sibcheck_base::fault_name::FaultName;
 use sibcheck_simulator::plans::Shape;
 
-use super::{Coverage, FaultLevel, FirstFailure, Tally};
+use crate::{Coverage, FaultLevel, FirstFailure, Tally};
 
 /// The bounds of a subject's plans, and the results of its runs so far.
 #[derive(Debug)]
@@ -52,7 +52,7 @@ impl CampaignState {
     }
 
     /// The position of the highest fault level, which has the faults of all others.
-    pub(super) const fn highest_level(&self) -> usize {
+    pub(crate) const fn highest_level(&self) -> usize {
         self.levels.len().saturating_sub(1)
     }
 
@@ -67,7 +67,7 @@ impl CampaignState {
     }
 
     /// The bounds of the plans of a level.
-    pub(super) fn level_shape(&self, level: usize) -> Shape {
+    pub(crate) fn level_shape(&self, level: usize) -> Shape {
         let mut shape = self.shape.clone();
         if let Some(level) = self.levels.get(level) {
             shape.faults.clone_from(&level.faults);

@@ -4,6 +4,9 @@
 //! long are abandoned. A check then still makes the runs without which it would have no verdict.
 
 mod executor;
+mod state;
+
+pub use state::CampaignState;
 
 use std::time::Duration;
 
@@ -12,7 +15,7 @@ use sibcheck_engine::{Policy, Progress, Shard, StopRule, pool};
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
-    CampaignState, FaultLevel, FirstFailure, ObservedRun, Purpose, RunError, Subject,
+    FaultLevel, FirstFailure, ObservedRun, Purpose, RunError, Subject,
     schedule::{
         PlanPool, Schedule, ScheduleRequest, Supplier, Task, kind::SourceKind, sources::SOURCES,
     },
@@ -33,11 +36,11 @@ pub type OnRun = Box<dyn FnMut(u64, u64) + Send>;
 pub struct FailureOrigin {
     /// The bounds of a check of one run from its seed. There are none if its plan follows from earlier runs.
     pub bounds: Option<Shape>,
-    /// The runs at each level of the whole search.
+    /// The runs at each level of the whole campaign.
     pub runs: Vec<u64>,
 }
 
-/// Which runs a search is making.
+/// Which runs a campaign is making.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CampaignPhase {
     /// None yet.
@@ -52,8 +55,8 @@ enum CampaignPhase {
     Ended,
 }
 
-/// The search in one store, or in one dialect of a program. Its methods all have to get the same subject.
-pub struct Search {
+/// A series of runs on one store, or on one dialect of a program. Its methods all have to get the same subject.
+pub struct Campaign {
     /// What repeats the latest failure.
     pub origin: Option<FailureOrigin>,
     /// The error of the operating system that has ended it, if any.
@@ -69,18 +72,18 @@ pub struct Search {
     other_runs: u64,
 }
 
-impl Search {
-    /// A search without any run yet.
+impl Campaign {
+    /// A campaign without any run yet.
     pub fn new(
         subject: &impl Subject,
-        campaign: CampaignState,
+        state: CampaignState,
         request: ScheduleRequest,
         rule: StopRule,
         jobs: usize,
     ) -> Self {
         Self {
             phase: CampaignPhase::New,
-            schedule: Schedule::new(subject, campaign, request, rule.duration.is_some()),
+            schedule: Schedule::new(subject, state, request, rule.duration.is_some()),
             origin: None,
             error: None,
             rule,
@@ -91,16 +94,16 @@ impl Search {
     }
 
     /// The bounds of its plans, and the results so far.
-    pub const fn campaign(&self) -> &CampaignState {
-        &self.schedule.campaign
+    pub const fn state(&self) -> &CampaignState {
+        &self.schedule.state
     }
 
     /// Counts the failure of a run that belongs to no level, such as that of a kept case.
     pub fn count_failure(&mut self, failure: &FirstFailure) {
-        self.schedule.campaign.count_failure(failure);
+        self.schedule.state.count_failure(failure);
     }
 
-    /// What was asked of it.
+    /// The request that decides its sequence of runs.
     pub const fn request(&self) -> &ScheduleRequest {
         &self.schedule.request
     }
@@ -130,11 +133,7 @@ impl Search {
     }
 
     fn planned_by_level(&self) -> impl Iterator<Item = u64> {
-        self.schedule
-            .campaign
-            .levels
-            .iter()
-            .map(|level| level.planned)
+        self.schedule.state.levels.iter().map(|level| level.planned)
     }
 
     /// The runs at each level with which a check gets at least as far.
@@ -180,14 +179,12 @@ impl Search {
         levels: Vec<FaultLevel>,
         replaces_disks: bool,
     ) {
-        let Schedule {
-            request, campaign, ..
-        } = &mut self.schedule;
-        campaign.shape.claim = shape.claim;
+        let Schedule { request, state, .. } = &mut self.schedule;
+        state.shape.claim = shape.claim;
         request.replaces_disks = replaces_disks;
         if request.policy.plans_runs {
-            campaign.shape.faults.clone_from(&shape.faults);
-            let state = CampaignState::new(campaign.shape.clone(), levels, campaign.seed);
+            state.shape.faults.clone_from(&shape.faults);
+            let state = CampaignState::new(state.shape.clone(), levels, state.seed);
             *self = Self {
                 error: self.error.take(),
                 ..Self::new(
@@ -200,7 +197,7 @@ impl Search {
             };
             return;
         }
-        for (level, narrower) in campaign.levels.iter_mut().zip(levels) {
+        for (level, narrower) in state.levels.iter_mut().zip(levels) {
             level.faults = narrower.faults;
             level.own = narrower.own;
         }
@@ -253,8 +250,7 @@ impl Search {
         let rule = self.rule.clone();
         let failures = rule.abandoning(overtime, || self.run_queue(subject, on_run));
         // After the time is over, the verdict may still need a run that was abandoned.
-        let may_add_runs =
-            needs_verdict && self.request().may_add_runs(&self.schedule.campaign.shape);
+        let may_add_runs = needs_verdict && self.request().may_add_runs(&self.schedule.state.shape);
         if self.schedule.is_finished() && !rule.is_over() && !may_add_runs {
             self.phase = CampaignPhase::Ended;
         }
@@ -273,7 +269,7 @@ impl Search {
 
     /// Whether a check has had its first pass, or an open search the runs that a verdict needs.
     fn is_covered(&self) -> bool {
-        let coverage = self.schedule.campaign.coverage();
+        let coverage = self.schedule.state.coverage();
         if self.policy().plans_runs {
             return self.schedule.is_past_first_pass();
         }
@@ -289,10 +285,10 @@ impl Search {
         let executor = Executor {
             subject,
             known: subject.known(),
-            levels: self.schedule.campaign.levels.clone(),
+            levels: self.schedule.state.levels.clone(),
             request: self.request().clone(),
         };
-        let time = self.schedule.campaign.shape.time;
+        let time = self.schedule.state.shape.time;
         // Runs in real time would disturb each other.
         let is_parallel = time != Time::Real && !S::statistics(&executor.known).was_in_real_time;
         let threads = if is_parallel {
@@ -301,7 +297,7 @@ impl Search {
             1
         };
         let mut running = RunningQueue {
-            search: self,
+            campaign: self,
             subject,
             on_run,
             time,
@@ -341,12 +337,11 @@ impl Search {
         }
     }
 
-    /// Takes what a run has shown of the subject.
+    /// Merges the facts that a run has learned about the subject.
     fn learn<S: Subject>(&mut self, subject: &S, task: &Task, learned: S::Facts) {
-        if S::statistics(&learned).was_in_real_time
-            && self.schedule.campaign.shape.time != Time::Real
+        if S::statistics(&learned).was_in_real_time && self.schedule.state.shape.time != Time::Real
         {
-            use_real_time(&mut self.schedule.campaign.shape);
+            use_real_time(&mut self.schedule.state.shape);
             // Plans that were made for virtual time have waits that would take minutes.
             self.schedule.discard(|task| task.plan.is_some());
             for task in &mut self.schedule.queue {
@@ -382,11 +377,11 @@ impl Search {
             .settle(task.supplier, task.estimate, S::statistics(&learned).cost);
         self.learn(subject, &task, learned);
         self.runs += 1;
-        self.schedule.campaign.tally.shortfalls.extend(shortfalls);
-        self.schedule.campaign.tally.add(&uncounted);
+        self.schedule.state.tally.shortfalls.extend(shortfalls);
+        self.schedule.state.tally.add(&uncounted);
         if let Some((level, (tally, result))) = task.level.zip(counts) {
-            self.schedule.campaign.tally.add(&tally);
-            let level = &mut self.schedule.campaign.levels[level];
+            self.schedule.state.tally.add(&tally);
+            let level = &mut self.schedule.state.levels[level];
             level.planned += u64::from(!policy.plans_runs || level.planned == level.done());
             level.add(result);
         } else if failure.is_none() {
@@ -438,9 +433,9 @@ struct RunTime {
     is_finished: bool,
 }
 
-/// A search while the pool runs its tasks.
+/// A campaign while the pool runs its tasks.
 struct RunningQueue<'t, S: Subject> {
-    search: &'t mut Search,
+    campaign: &'t mut Campaign,
     subject: &'t S,
     on_run: OnRun,
     /// The kind of time for which the number of threads was chosen.
@@ -454,15 +449,15 @@ impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
     type Trial = TaskResult<S>;
 
     fn next_task(&mut self) -> Option<Self::Task> {
-        let Search {
+        let Campaign {
             rule,
             schedule,
             phase,
             ..
-        } = &mut *self.search;
+        } = &mut *self.campaign;
         let is_stopped =
             rule.interrupt.is_raised() || *phase == CampaignPhase::Rounds && rule.is_over();
-        if is_stopped || !self.failures.is_empty() || schedule.campaign.shape.time != self.time {
+        if is_stopped || !self.failures.is_empty() || schedule.state.shape.time != self.time {
             return None;
         }
         Some((schedule.queue.pop_front()?, self.subject.next_run()))
@@ -476,8 +471,8 @@ impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
             result,
         }: TaskResult<S>,
     ) {
-        let search = &mut *self.search;
-        if search.phase == CampaignPhase::Ended {
+        let campaign = &mut *self.campaign;
+        if campaign.phase == CampaignPhase::Ended {
             return;
         }
         self.costs.push(RunTime {
@@ -491,20 +486,21 @@ impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
                     let events = summary
                         .as_ref()
                         .map_or(0, |summary| S::statistics(&summary.learned).events);
-                    search.schedule.first_events[source].get_or_insert(events);
+                    campaign.schedule.first_events[source].get_or_insert(events);
                 }
-                self.failures
-                    .extend(summary.and_then(|summary| search.count(self.subject, task, summary)));
-                (self.on_run)(search.counted_runs(), search.other_runs);
+                self.failures.extend(
+                    summary.and_then(|summary| campaign.count(self.subject, task, summary)),
+                );
+                (self.on_run)(campaign.counted_runs(), campaign.other_runs);
             }
             Err(RunError::Interrupted) => {}
             Err(RunError::Machine(why)) => {
-                search.error = Some(why);
-                search.phase = CampaignPhase::Ended;
+                campaign.error = Some(why);
+                campaign.phase = CampaignPhase::Ended;
             }
         }
-        if search.phase == CampaignPhase::Ended {
-            search.rule.interrupt.cancel();
+        if campaign.phase == CampaignPhase::Ended {
+            campaign.rule.interrupt.cancel();
         }
     }
 }
