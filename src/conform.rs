@@ -124,9 +124,9 @@ fn check_demands(
         };
         let name = demand.what.to_owned();
         let always_fails = observed.fails_regardless_of_requests();
-        if observed.judged.run.machine_was_busy {
+        if observed.run.record.machine_was_busy {
             report.machine_was_busy = true;
-            let checked = &observed.judged.told;
+            let checked = &observed.run.history;
             let why = checked
                 .unknown()
                 .first()
@@ -139,7 +139,7 @@ fn check_demands(
             .node_failure()
             .is_some_and(|failure| failure.kind() == FailureKind::Service);
         let Some(breach) = observed.breach else {
-            let run = DemandRun::new(&demand, observed.judged, &observed.trace);
+            let run = DemandRun::new(&demand, observed.run, &observed.trace);
             let result = CaseResult::Run(Box::new(run));
             report.cases.push(ConformCase { name, result });
             continue;

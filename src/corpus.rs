@@ -304,7 +304,7 @@ impl SavedCase {
         let observed = self.run(&mut plan, runner)?;
         runner.run = Some((plan.clone(), observed.clone()));
         let is_violation = observed.is_violation();
-        let checked = Arc::clone(&observed.judged.told);
+        let checked = Arc::clone(&observed.run.history);
         let trace = observed.trace.clone();
         if observed.is_finding()
             && plan.expect.is_none()
@@ -325,7 +325,7 @@ impl SavedCase {
                 failure,
             });
         }
-        if !is_violation && let Some(shortfall) = observed.judged.run.shortfalls.first() {
+        if !is_violation && let Some(shortfall) = observed.run.record.shortfalls.first() {
             return Ok(plain_result(Outcome::Unknown, not_tested(shortfall)));
         }
         let result = match &plan.expect {
@@ -341,7 +341,7 @@ impl SavedCase {
             .as_ref()
             .is_none_or(|expect| expect.verdict == Outcome::Valid);
         if !is_violation && let Some(pattern) = &plan.setup.violated_pattern {
-            return Ok(if observed.judged.has_retested(&plan) {
+            return Ok(if observed.run.has_retested(&plan) {
                 plain_result(
                     Outcome::Valid,
                     format!("no violation; {pattern} was tested"),
@@ -351,9 +351,7 @@ impl SavedCase {
             });
         }
         Ok(match plan.violated {
-            Some(InvariantName(violated))
-                if expects_valid && observed.judged.has_tested(violated) =>
-            {
+            Some(InvariantName(violated)) if expects_valid && observed.run.has_tested(violated) => {
                 CaseVerdict {
                     found: format!("no violation; {violated} was tested"),
                     outcome: Outcome::Valid,
@@ -362,7 +360,7 @@ impl SavedCase {
                 }
             }
             Some(InvariantName(violated))
-                if result.outcome == Outcome::Valid && !observed.judged.has_exercised(violated) =>
+                if result.outcome == Outcome::Valid && !observed.run.has_exercised(violated) =>
             {
                 CaseVerdict {
                     found: format!("{}, but this run could not check {violated}", result.found),
@@ -487,11 +485,11 @@ pub(crate) fn plain_result(outcome: Outcome, found: String) -> CaseVerdict {
 /// The result of a run that has to be valid.
 pub(crate) fn result_of_run(observed: &ObservedRun) -> CaseVerdict {
     match observed.log_violation() {
-        Some(violation) if !observed.judged.violates(None) => plain_result(
+        Some(violation) if !observed.run.violates(None) => plain_result(
             Outcome::Violated,
             format!("violated: {}", anomaly_of(&violation.pattern)),
         ),
-        _ => compare(None, &observed.judged.told),
+        _ => compare(None, &observed.run.history),
     }
 }
 

@@ -81,7 +81,7 @@ impl FindingHandler<'_> {
             original: first.plan.operations(),
             seed: first.seed,
             command: first.command.clone(),
-            run: observed.judged,
+            run: observed.run,
             trace: observed.trace,
             breach: observed.breach,
             shrunk: Shrunk {
@@ -133,11 +133,11 @@ impl FindingHandler<'_> {
         needs: &Assumptions,
         how: &str,
     ) {
-        let run = &observed.judged;
+        let run = &observed.run;
         let anomaly = run
-            .told
+            .history
             .violations()
-            .get(run.told.lead())
+            .get(run.history.lead())
             .map(|violation| violation.anomaly.name);
         let failure = match &observed.breach {
             None | Some(Breach::Node(_)) => "a node failed",
@@ -164,18 +164,18 @@ fn notes(
     observed: &ObservedRun,
     of_shrinking: Vec<String>,
 ) -> Vec<String> {
-    let mut notes = timeline::notes(&*observed.judged.told, &observed.trace);
+    let mut notes = timeline::notes(&*observed.run.history, &observed.trace);
     notes.extend(of_shrinking);
     #[cfg(feature = "programs")]
     if observed.is_violation() {
-        notes.extend(sibcheck_reports::causes(&observed.judged.run));
+        notes.extend(sibcheck_reports::causes(&observed.run.record));
     }
-    if subject.capabilities().max_down.is_none() && observed.judged.run.facts.has(Fact::SeveralDown)
+    if subject.capabilities().max_down.is_none() && observed.run.record.facts.has(Fact::SeveralDown)
     {
         let note = "several nodes were down at once; if the cluster promises to survive only one crash at a time, \
                         declare --max-down 1";
         notes.push(note.to_owned());
     }
-    notes.extend(kept_by_both(&*first.judged.told, &*observed.judged.told));
+    notes.extend(kept_by_both(&*first.run.history, &*observed.run.history));
     notes
 }

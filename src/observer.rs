@@ -79,7 +79,7 @@ impl<'a> SavedRun<'a> {
         let mut plan = subject.with_setup(plan.clone());
         plan.setup.assumes = assumes.to_vec();
         plan.setup.checks_recovery =
-            observed.judged.run.has_not_recovered() && !observed.judged.violates(None);
+            observed.run.record.has_not_recovered() && !observed.run.violates(None);
         if plan.setup.checks_recovery && !observed.lacks_recovery() {
             // It failed in another way during that step, which demands no recovery.
             plan.setup.assumes.push(Guarantee::Recovery);

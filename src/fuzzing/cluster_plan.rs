@@ -73,7 +73,7 @@ pub(super) fn run_among(stores: &[Store], data: &[u8]) {
         let observed = StoreUnderTest::from(store)
             .run(&plan, Purpose::Shrink)
             .expect("its history makes sense");
-        let checked = observed.judged.told;
+        let checked = observed.run.history;
         let first = checked.violations().first().map(Violated::sentence);
         assert!(first.is_none(), "{store}: {}", first.unwrap_or_default());
         let mut text = Vec::new();

@@ -59,7 +59,7 @@ impl RunRecorder<'_> {
         as_expected: bool,
     ) -> ReplayedRun {
         let mut run = ReplayedRun::default();
-        let checked = &*observed.judged.told;
+        let checked = &*observed.run.history;
         if self.is_verbose {
             run.timeline = timeline::text(checked, &observed.trace);
         }

@@ -123,23 +123,23 @@ fn bytes_of(plan: &Plan) -> io::Result<Vec<u8>> {
 
 fn files_of(SavedRun { plan, observed }: &SavedRun<'_>) -> io::Result<Vec<File>> {
     let mut plan = plan.clone();
-    plan.violated = observed.judged.gravest().map(InvariantName);
+    plan.violated = observed.run.gravest().map(InvariantName);
     plan.setup.idle_faults = observed.is_finding()
         && !plan.faults.is_empty()
-        && !kept::has_effective_fault(&observed.judged);
+        && !kept::has_effective_fault(&observed.run);
     files_of_run(&plan, observed)
 }
 
 /// The files of a plan and its run.
 pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Vec<File>> {
     let ObservedRun {
-        judged: run,
+        run,
         trace,
         logs,
         breach,
     } = observed;
     let mut history = Vec::new();
-    run.told.write_history(&mut history)?;
+    run.history.write_history(&mut history)?;
     let mut verdict = json::verdict_of_run(run, breach.as_ref());
     if let Some(breach) = breach.as_ref().filter(|breach| breach.is_breakdown()) {
         verdict["node_failure"] = breach.to_string().into();
@@ -155,7 +155,7 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Ve
         ),
         (
             TIMELINE_FILE.to_owned(),
-            timeline::text(&*run.told, trace).into_bytes(),
+            timeline::text(&*run.history, trace).into_bytes(),
         ),
         (VERDICT_FILE.to_owned(), verdict),
         (PAGE_FILE.to_owned(), page::of_run(observed).into_bytes()),

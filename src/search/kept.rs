@@ -80,7 +80,7 @@ fn no_kept(job: &Job) -> &'static str {
 fn is_of_unsupported_dialect(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
     let plan = &kept.plan;
     let observed = &failure.first.observed;
-    let mut operations = observed.judged.operations();
+    let mut operations = observed.run.operations();
     plan.program != shape.program
         && (plan.violated.is_some() || plan.setup.violated_pattern.is_some())
         && !observed.is_violation()

@@ -409,7 +409,7 @@ impl<S: Subject> Target for Plans<'_, S> {
         self.refuted.extend(guesses);
         if guesses.is_empty() {
             identity.causes = kept::identity(&first.observed).causes;
-            identity.causes.extend(kept::anomalies(&*proof.run.told));
+            identity.causes.extend(kept::anomalies(&*proof.run.history));
             self.has_node_failure |= first
                 .observed
                 .breach

@@ -318,15 +318,15 @@ impl Check {
                 &observed,
             ));
         }
-        let run = &observed.judged;
-        if let Some(shortfall) = run.run.shortfalls.first() {
+        let run = &observed.run;
+        if let Some(shortfall) = run.record.shortfalls.first() {
             return Err(Problem::unknown(shortfall));
         }
         if plan.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
             return Err(Problem::unknown(UNTESTED_PATTERN));
         }
-        if run.told.outcome() != Outcome::Valid && !run.has_retested(&plan) {
-            return Err(Problem::new(Outcome::Unknown, verdict(&*run.told)));
+        if run.history.outcome() != Outcome::Valid && !run.has_retested(&plan) {
+            return Err(Problem::new(Outcome::Unknown, verdict(&*run.history)));
         }
         let mut tally = sibcheck_campaign::Tally::default();
         tally.count(&plan, run);
@@ -341,15 +341,15 @@ impl Check {
         mut plan: Plan,
         observed: &ObservedRun,
     ) -> Problem {
-        let mut text = verdict(&*observed.judged.told);
+        let mut text = verdict(&*observed.run.history);
         if let Some(breach) = &observed.breach {
-            let is_of_logs = observed.is_violation() && !observed.judged.violates(None);
+            let is_of_logs = observed.is_violation() && !observed.run.violates(None);
             text = format!("{breach}\n{}", if is_of_logs { "" } else { &text });
         }
-        for cause in reports::timeline::causes(&*observed.judged.told, &observed.trace) {
+        for cause in reports::timeline::causes(&*observed.run.history, &observed.trace) {
             text = format!("{text}  cause       {cause}\n");
         }
-        plan.violated = observed.judged.gravest().map(InvariantName);
+        plan.violated = observed.run.gravest().map(InvariantName);
         let json = plan_text(&plan);
         let saved = self
             .folders

@@ -303,15 +303,15 @@ fn traced(name: &str) -> (CheckedRun, String) {
     let observed = StoreUnderTest::from(plan.store.unwrap())
         .run(&plan, Purpose::Repeat)
         .unwrap();
-    (observed.judged, observed.trace)
+    (observed.run, observed.trace)
 }
 
 #[test]
 fn a_picture_has_lanes_messages_faults_and_reasons() {
     let (run, text) = traced("ack-before-durable-crash-before-sync.json");
-    let trace = Trace::read(&text, &*run.told);
+    let trace = Trace::read(&text, &*run.history);
     let picture = Picture::of(
-        &*run.told,
+        &*run.history,
         Some(0),
         (&trace, &States::default()),
         Scope::Proof,
@@ -352,7 +352,7 @@ fn a_picture_has_lanes_messages_faults_and_reasons() {
         [(1, 3, Reason::Visibility), (2, 3, Reason::RealTime)]
     );
     let around = Picture::of(
-        &*run.told,
+        &*run.history,
         Some(0),
         (&trace, &States::default()),
         Scope::Around,
@@ -404,7 +404,7 @@ fn a_cycle_of_steps_is_marked_as_one() {
 #[test]
 fn versions_show_where_clocks_and_contexts_disagree() {
     let (run, _) = traced("server-id-clock-two-blind-writers-through-one-node.json");
-    let versions = Versions::of(&*run.told, 0).unwrap();
+    let versions = Versions::of(&*run.history, 0).unwrap();
     let found = versions.disagreement.unwrap();
     assert_eq!(found.versions.len(), 2, "{}", found.explanation);
     let between = |pair: &&Replacement| {
@@ -475,7 +475,7 @@ fn traces_of_earlier_versions_are_read() {
             line.to_string()
         })
         .collect();
-    let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*run.told).messages);
+    let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*run.history).messages);
     assert_eq!(new.len(), old.len());
     let arrived = |messages: &[sibcheck_reports::picture::TraceMessage]| -> Vec<_> {
         messages

@@ -92,15 +92,15 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
         );
         let subject = ProgramUnderTest::new(program);
         assert_eq!(again(&plan), plan);
-        let first = subject.run(&plan, Purpose::Repeat).unwrap().judged;
-        assert_eq!(first.told.outcome(), Outcome::Valid);
+        let first = subject.run(&plan, Purpose::Repeat).unwrap().run;
+        assert_eq!(first.history.outcome(), Outcome::Valid);
         // Each value was then named after its operation.
-        for (op, (client, step)) in first.run.steps.iter().enumerate() {
+        for (op, (client, step)) in first.record.steps.iter().enumerate() {
             for value in plan.clients[*client][*step].act.values() {
                 plan.values[value as usize] = format!("v{op}").into();
             }
         }
-        let history = subject.run(&plan, Purpose::Repeat).unwrap().judged.told;
+        let history = subject.run(&plan, Purpose::Repeat).unwrap().run.history;
         assert_same(&history.of::<Action>().unwrap().history, &then);
     }
 }
@@ -120,8 +120,8 @@ fn a_run_without_end_is_ended_and_undecided() {
     plan.anti_entropy_ns = Nanos(100_000);
     plan.settle_ns = Nanos(3_600_000_000_000);
     let checked_run = checked(Store::DOTTED, &again(&plan));
-    let history = &checked_run.told;
-    let events = checked_run.run.cut_short.unwrap();
+    let history = &checked_run.history;
+    let events = checked_run.record.cut_short.unwrap();
     assert!(events >= plan.most_events());
     assert!(events < 10_000_000);
     assert_eq!(history.outcome(), Outcome::Unknown);
@@ -129,5 +129,5 @@ fn a_run_without_end_is_ended_and_undecided() {
     let words = format!("the run was ended after {events} simulated events");
     assert!(why.starts_with(&words), "{why}");
     plan.settle_ns = Nanos(1_000_000);
-    assert_eq!(checked(Store::DOTTED, &plan).run.cut_short, None);
+    assert_eq!(checked(Store::DOTTED, &plan).record.cut_short, None);
 }

@@ -72,7 +72,7 @@ fn a_run_reports_what_each_fault_affected() {
     let store: Store = "faulty:ack-before-durable".parse().unwrap();
     for seed in 0..60 {
         let plan = plan(store, seed);
-        let run = checked(store, &plan).run;
+        let run = checked(store, &plan).record;
         assert_eq!(run.faults.len(), plan.faults.len());
         let mut lost = 0;
         for (fault, record) in plan.faults.iter().zip(&run.faults) {

@@ -62,7 +62,7 @@ fn keeps(store: Store, shape: Shape, seed: u64, runs: u64) -> Tally {
     };
     let (tally, failure) = campaign.run();
     if let Some(failure) = failure {
-        let violation = failure.observed.judged.told.violations()[0];
+        let violation = failure.observed.run.history.violations()[0];
         let seed = failure.seed;
         let sentence = violation.sentence();
         panic!("{label}, seed {seed}: {}: {sentence}", violation.invariant);
@@ -134,7 +134,7 @@ fn assert_needs_blocking_reads(plan: &str) {
         let store: Store = store.parse().unwrap();
         plan.store = Some(store);
         let run = checked(store, &plan);
-        assert_eq!(run.told.outcome(), outcome, "{store}");
+        assert_eq!(run.history.outcome(), outcome, "{store}");
     }
 }
 

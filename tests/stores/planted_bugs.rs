@@ -46,7 +46,7 @@ fn assert_clean(nodes: u32, seed: u64, runs: u64) {
         let campaign = campaign(store, nodes, seed + 1_000_000 * u64::from(nodes), runs);
         let (tally, failure) = campaign.run();
         if let Some(failure) = failure {
-            let violation = failure.observed.judged.told.violations()[0];
+            let violation = failure.observed.run.history.violations()[0];
             panic!(
                 "{store} is correct, but with seed {}: {}: {}",
                 failure.seed,
@@ -160,8 +160,8 @@ fn the_first_failure_names_the_invariant() {
         for start in STARTS {
             let campaign = campaign(store, store.nodes(), start, RUNS_TO_CATCH);
             let (_, failure) = campaign.run();
-            let run = failure.unwrap().observed.judged;
-            let violations = run.told.violations();
+            let run = failure.unwrap().observed.run;
+            let violations = run.history.violations();
             let named: Vec<_> = violations.iter().map(|v| v.invariant).collect();
             assert!(
                 named.contains(&store.breaks().unwrap()),
@@ -199,7 +199,7 @@ fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
             }
         }
         let run = checked(campaign.store, &plan);
-        assert_ne!(run.told.outcome(), Outcome::Violated, "seed {seed}");
+        assert_ne!(run.history.outcome(), Outcome::Violated, "seed {seed}");
     }
 }
 
@@ -264,7 +264,7 @@ mod property {
         #[test]
         fn correct_stores_are_valid(versioned in plans(Shape::new(Store::VERSIONED)), dotted in plans(Shape::new(Store::DOTTED))) {
             for (store, plan) in [(Store::VERSIONED, versioned), (Store::DOTTED, dotted)] {
-                let history = checked(store, &plan).told;
+                let history = checked(store, &plan).history;
                 prop_assert_eq!(history.outcome(), Outcome::Valid, "{}", history.to_json());
             }
         }
@@ -277,7 +277,7 @@ mod property {
         let mut runner = TestRunner::deterministic();
         let store = faulty("last-writer-wins");
         let failed = runner.run(&plans(Shape::new(store)), |plan| {
-            match checked(store, &plan).told.outcome() {
+            match checked(store, &plan).history.outcome() {
                 Outcome::Violated => Err(TestCaseError::fail("violated")),
                 _ => Ok(()),
             }

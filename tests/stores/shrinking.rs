@@ -38,7 +38,7 @@ fn shrunk(store: Store, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant)
     };
     let (_, failure) = campaign.run();
     let failure = failure.expect("every planted bug is found");
-    let invariant = failure.observed.judged.gravest();
+    let invariant = failure.observed.run.gravest();
     let shrunk = shrink(store, &failure, most);
     (shrunk, invariant.expect("it failed"))
 }

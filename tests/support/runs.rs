@@ -71,13 +71,13 @@ pub(crate) fn checked(store: Store, plan: &Plan) -> CheckedRun {
     StoreUnderTest::from(store)
         .run(plan, Purpose::Shrink)
         .unwrap()
-        .judged
+        .run
 }
 
 /// The history of a plan's run on a store of siblings.
 pub(crate) fn history_of(store: Store, plan: &Plan) -> History {
     let run = checked(store, plan);
-    History::clone(&run.told.of::<Action>().unwrap().history)
+    History::clone(&run.history.of::<Action>().unwrap().history)
 }
 
 /// Shrinks a failure of a store, with at most `most` tries.

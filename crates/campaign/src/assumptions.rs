@@ -127,8 +127,8 @@ impl Assumptions {
                 claim: Claim::Eventual,
                 ..plan.clone()
             };
-            let run = observed.judged.against(&weaker).map(|run| ObservedRun {
-                judged: run,
+            let run = observed.run.against(&weaker).map(|run| ObservedRun {
+                run,
                 ..observed.clone()
             });
             if let Some(run) = run.filter(ObservedRun::is_finding) {

@@ -26,9 +26,9 @@ use sibcheck_simulator::{
 #[derive(Clone, Debug)]
 pub struct CheckedRun {
     /// The record of the run apart from its history.
-    pub run: Run,
+    pub record: Run,
     /// The checked history: the history and its verdict.
-    pub told: Arc<dyn AnyJudged>,
+    pub history: Arc<dyn AnyJudged>,
 }
 
 /// The reason why a run could not be checked.
@@ -74,7 +74,10 @@ fn check_history<A: Object>(
     let verdict = unknown_if_incomplete(verdict, &run);
     let history = Arc::new(history);
     let checked = Arc::new(Judged { history, verdict });
-    Ok(CheckedRun { run, told: checked })
+    Ok(CheckedRun {
+        record: run,
+        history: checked,
+    })
 }
 
 /// Turns a valid verdict into an unknown one if the run was cut short, if the machine could not inject one of its faults, or if
@@ -100,7 +103,7 @@ impl CheckedRun {
     /// The history, if it is one of siblings.
     pub(super) fn siblings(&self) -> Option<&History> {
         Some(
-            &(&*self.told as &dyn Any)
+            &(&*self.history as &dyn Any)
                 .downcast_ref::<Judged<Action>>()?
                 .history,
         )
@@ -110,13 +113,13 @@ impl CheckedRun {
     pub(super) fn against(&self, plan: &Plan) -> Option<Self> {
         let mut history = self.siblings()?.clone();
         history.header.claim = Some(plan.claim);
-        check_history(plan, history, self.run.clone()).ok()
+        check_history(plan, history, self.record.clone()).ok()
     }
 
     /// The violated invariant that shrinking must preserve. Invariants about values come before
     /// those about clocks, so that the proof shows the damage to clients as well as its cause.
     pub fn gravest(&self) -> Option<Invariant> {
-        let violations = self.told.violations();
+        let violations = self.history.violations();
         let mut violated = violations.iter().map(|violation| violation.invariant);
         let first = violated.clone().next();
         violated
@@ -126,14 +129,14 @@ impl CheckedRun {
 
     /// True when this invariant is violated, or, for `None`, when any is.
     pub fn violates(&self, invariant: Option<Invariant>) -> bool {
-        let violations = self.told.violations();
+        let violations = self.history.violations();
         let mut violated = violations.iter().map(|violation| violation.invariant);
         violated.any(|violated| invariant.is_none_or(|wanted| violated == wanted))
     }
 
     /// Whether the history had anything to which an invariant applies.
     pub fn has_exercised(&self, invariant: Invariant) -> bool {
-        let mut counts = self.told.exercised().into_iter();
+        let mut counts = self.history.exercised().into_iter();
         counts.any(|(each, times)| each == invariant && times > 0)
     }
 
@@ -146,9 +149,9 @@ impl CheckedRun {
                 Reason::NothingTested | Reason::NotExercised { .. }
             )
         };
-        self.told.outcome() == Outcome::Unknown
+        self.history.outcome() == Outcome::Unknown
             && self.has_exercised(invariant)
-            && self.told.unknown().iter().all(lacks_operations)
+            && self.history.unknown().iter().all(lacks_operations)
             && self
                 .operations()
                 .all(|operation| operation.status == Status::Ok)
@@ -161,7 +164,9 @@ impl CheckedRun {
             || self
                 .operations()
                 .any(|operation| operation.status == Status::Ok);
-        has_served && self.run.shortfalls.is_empty() && self.run.facts.has(Fact::RetestedPattern)
+        has_served
+            && self.record.shortfalls.is_empty()
+            && self.record.facts.has(Fact::RetestedPattern)
             || plan
                 .violated
                 .is_some_and(|violated| self.has_tested(violated.0))
@@ -169,7 +174,7 @@ impl CheckedRun {
 
     /// The operations of the history, final reads included.
     pub fn operations(&self) -> impl Iterator<Item = Operation<'_>> {
-        OpId::all(self.told.operations()).map(|op| self.told.operation(op))
+        OpId::all(self.history.operations()).map(|op| self.history.operation(op))
     }
 
     /// Derives shrink hints from this run: when each step ran, the steps in the evidence of a violation of this
@@ -180,13 +185,13 @@ impl CheckedRun {
         plan: &Plan,
         invariant: Option<Invariant>,
     ) -> Option<ShrinkHints> {
-        let violations = self.told.violations();
+        let violations = self.history.violations();
         let violation = violations
             .iter()
             .find(|violation| invariant.is_none_or(|wanted| violation.invariant == wanted))?;
         let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().collect();
         let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<Position> {
-            let step = |op: &OpId| self.run.steps.get(op.at()).copied();
+            let step = |op: &OpId| self.record.steps.get(op.at()).copied();
             evidence.iter().filter_map(step).collect()
         };
         let evidence_steps = steps(&evidence);
@@ -196,17 +201,17 @@ impl CheckedRun {
         let key = |op: &OpId| {
             // A history has all logs as one object, so only the plan tells them apart.
             if has_logs {
-                let (client, step) = self.run.steps.get(op.at())?;
+                let (client, step) = self.record.steps.get(op.at())?;
                 return Some(plan.clients.get(*client)?.get(*step)?.key);
             }
-            Some(self.told.operation(*op).key)
+            Some(self.history.operation(*op).key)
         };
         let keys: BTreeSet<_> = evidence.iter().map(key).collect();
         let clients: BTreeSet<usize> = evidence_steps.iter().map(|(client, _)| *client).collect();
-        let key_steps: BTreeSet<Position> = OpId::all(self.run.steps.len())
+        let key_steps: BTreeSet<Position> = OpId::all(self.record.steps.len())
             .take_while(|op| last.is_none_or(|last| *op <= last))
             .filter(|op| keys.contains(&key(op)))
-            .filter_map(|op| self.run.steps.get(op.at()).copied())
+            .filter_map(|op| self.record.steps.get(op.at()).copied())
             .collect();
         let client_steps = key_steps
             .iter()
@@ -215,12 +220,12 @@ impl CheckedRun {
         let client_steps: BTreeSet<Position> = client_steps.collect();
         let mut stack: Vec<OpId> = evidence.iter().copied().collect();
         while let Some(op) = stack.pop() {
-            let sources = self.told.operation(op).sources.iter();
+            let sources = self.history.operation(op).sources.iter();
             stack.extend(sources.filter(|source| evidence.insert(**source)));
         }
         let mut suspects = vec![evidence_steps, steps(&evidence), client_steps, key_steps];
         // Programs get few attempts. If the cause is on other keys, it is still before the end of the evidence.
-        let prefix = last.and_then(|last| self.run.steps.get(..=last.at()));
+        let prefix = last.and_then(|last| self.record.steps.get(..=last.at()));
         suspects.extend(
             prefix
                 .filter(|_| plan.program.is_some())
@@ -237,7 +242,7 @@ impl CheckedRun {
     ) -> ShrinkHints {
         let mut times: BTreeMap<Position, (Nanos, Nanos)> = BTreeMap::new();
         let mut with_write = BTreeSet::new();
-        for (&step, operation) in self.run.steps.iter().zip(self.operations()) {
+        for (&step, operation) in self.record.steps.iter().zip(self.operations()) {
             let invoked = Nanos(operation.invoked);
             let completed = operation.completed.map_or(invoked + plan.timeout_ns, Nanos);
             // One step may be recorded as several operations. Its client does not wait for a read after its write.
@@ -250,7 +255,7 @@ impl CheckedRun {
             times,
             suspects,
             idle: (0..)
-                .zip(&self.run.faults)
+                .zip(&self.record.faults)
                 .filter(|(_, fault)| fault.affected() == 0)
                 .map(|(position, _)| position)
                 .collect(),
@@ -288,7 +293,7 @@ mod tests {
             recorded.run.machine_was_busy = true;
             let checked = check_run::<Siblings>(&plan, recorded)
                 .expect("it can be checked")
-                .told;
+                .history;
             assert_eq!(checked.outcome(), outcome);
             let why = checked.why_briefly(&checked.unknown()[0]);
             assert_eq!(why, "this machine was busy");
@@ -307,9 +312,9 @@ mod tests {
             let checked = StoreUnderTest::from(store)
                 .run(&plan, Purpose::Shrink)
                 .unwrap()
-                .judged;
-            let denied = demand.denied(&*checked.told).is_some();
-            if denied || checked.told.outcome() == Outcome::Violated {
+                .run;
+            let denied = demand.denied(&*checked.history).is_some();
+            if denied || checked.history.outcome() == Outcome::Violated {
                 unmet.push(demand.what);
             }
         }

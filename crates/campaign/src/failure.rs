@@ -35,7 +35,7 @@ pub enum Breach {
 impl Breach {
     /// The breach of a run in which the cluster did not serve again, unless the run has a violation.
     pub fn of_recovery(checked: &CheckedRun) -> Option<Self> {
-        (checked.run.has_not_recovered() && !checked.violates(None)).then_some(Self::NoRecovery)
+        (checked.record.has_not_recovered() && !checked.violates(None)).then_some(Self::NoRecovery)
     }
 
     /// The violation in the logs, if it is one.

@@ -43,7 +43,7 @@ pub fn invariants(checked: &dyn AnyJudged) -> Vec<String> {
 
 /// The identity of a failing run that needs no guess.
 pub fn identity(observed: &ObservedRun) -> Identity {
-    let checked = &*observed.judged.told;
+    let checked = &*observed.run.history;
     let mut causes = anomalies(checked);
     let mut labels = invariants(checked);
     if let Some(breach) = &observed.breach {
@@ -188,7 +188,7 @@ fn has_failed(((_, plan), observed): &VariantRun) -> bool {
 fn first_shortfall(all: &[VariantRun]) -> Option<&Shortfall> {
     let mut runs = all
         .iter()
-        .map(|(_, observed)| &observed.judged.run.shortfalls);
+        .map(|(_, observed)| &observed.run.record.shortfalls);
     let own = runs.next()?.first();
     own.or_else(|| runs.flatten().find(|shortfall| !shortfall.is_of_time()))
 }
@@ -323,7 +323,7 @@ impl KeptPlan {
                 "fails only under {guarantee}, which no profile declares"
             )));
         }
-        let runs: Vec<_> = all.iter().map(|(_, observed)| &observed.judged).collect();
+        let runs: Vec<_> = all.iter().map(|(_, observed)| &observed.run).collect();
         Ok(
             why_stale(&self.plan, &runs)
                 .map_or(Replay::Passed, |why| Replay::Stale(why.to_owned())),
@@ -373,13 +373,13 @@ impl KeptPlan {
 pub fn has_effective_fault(run: &CheckedRun) -> bool {
     let is_effective =
         |fault: &Fault| fault.may_have_affected() || matches!(fault.kind, FaultKind::PowerLoss(_));
-    run.run.faults.iter().any(|fault| fault.affected() > 0)
-        || run.told.faults().iter().any(is_effective)
+    run.record.faults.iter().any(|fault| fault.affected() > 0)
+        || run.history.faults().iter().any(is_effective)
 }
 
 /// Whether an internal fault of this kind has struck in a run.
 fn has_struck(run: &CheckedRun, name: FaultName) -> bool {
-    run.told.faults().iter().any(|fault| match fault.kind {
+    run.history.faults().iter().any(|fault| match fault.kind {
         FaultKind::DiskError(_) => name == FaultName::DiskError,
         FaultKind::Corruption(_) => name == FaultName::Corruption,
         FaultKind::Action(_) => name == FaultName::Actions,
@@ -391,11 +391,11 @@ fn has_struck(run: &CheckedRun, name: FaultName) -> bool {
 fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
     let has_success = |run: &&CheckedRun| {
         run.operations()
-            .take(run.run.planned)
+            .take(run.record.planned)
             .any(|operation| operation.status == Status::Ok)
     };
     let has_verdict = |run: &&CheckedRun| {
-        run.told.outcome() == Outcome::Valid && plan.setup.violated_pattern.is_none()
+        run.history.outcome() == Outcome::Valid && plan.setup.violated_pattern.is_none()
             || run.has_retested(plan)
     };
     let has_internal_faults = |run: &&CheckedRun| {

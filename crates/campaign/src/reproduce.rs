@@ -61,8 +61,8 @@ pub(super) enum Finding<'a> {
 
 impl<'a> Finding<'a> {
     pub(super) fn of(observed: &'a ObservedRun) -> Option<Self> {
-        if observed.judged.violates(None) {
-            return Some(Self::Violation(observed.judged.gravest()));
+        if observed.run.violates(None) {
+            return Some(Self::Violation(observed.run.gravest()));
         }
         Some(match observed.breach.as_ref()? {
             Breach::Log(violation) => Self::Log(&violation.pattern),
@@ -97,7 +97,7 @@ impl<'a> Finding<'a> {
 
     pub(super) fn occurs_in(self, observed: &ObservedRun) -> bool {
         match self {
-            Self::Violation(invariant) => observed.judged.violates(invariant),
+            Self::Violation(invariant) => observed.run.violates(invariant),
             Self::Failure(kind) => observed.node_failure().map(NodeFailure::kind) == Some(kind),
             Self::Log(pattern) => observed
                 .log_violation()
@@ -112,8 +112,8 @@ impl<'a> Finding<'a> {
             return None;
         }
         Some(match self {
-            Self::Violation(invariant) => observed.judged.violation_hints(plan, invariant)?,
-            Self::Log(_) => observed.judged.shrink_hints(plan, last_steps(observed)),
+            Self::Violation(invariant) => observed.run.violation_hints(plan, invariant)?,
+            Self::Log(_) => observed.run.shrink_hints(plan, last_steps(observed)),
             Self::Failure(_) | Self::NoRecovery => ShrinkHints {
                 suspects: last_steps(observed),
                 ..ShrinkHints::default()
@@ -124,7 +124,7 @@ impl<'a> Finding<'a> {
 
 /// The sets of the last steps that began before a node failed: one, two, four and so on.
 fn last_steps(observed: &ObservedRun) -> Vec<BTreeSet<Position>> {
-    let begun = &observed.judged.run.steps;
+    let begun = &observed.run.record.steps;
     let counts = std::iter::successors(Some(1), |count| Some(count * 2));
     let counts = counts.take_while(|count| *count < begun.len());
     let counts = counts.chain([begun.len()]);
@@ -242,11 +242,11 @@ pub fn reproduce_and_shrink<S: Subject>(
 /// run, while clients keep their nodes.
 fn with_fixed_targets(plan: &Plan, observed: &ObservedRun) -> Plan {
     let mut plan = plan.clone();
-    for (fault, record) in plan.faults.iter_mut().zip(&observed.judged.run.faults) {
+    for (fault, record) in plan.faults.iter_mut().zip(&observed.run.record.faults) {
         let FaultKind::Leader(kind) = fault.what else {
             continue;
         };
-        let mut recorded = observed.judged.told.faults().iter();
+        let mut recorded = observed.run.history.faults().iter();
         let recorded = recorded.find(|recorded| Some(Nanos(recorded.began)) == record.began);
         let is_target = |what: &FaultKind| match (what, recorded.map(|recorded| &recorded.kind)) {
             (FaultKind::Partition { cut, .. }, Some(Recorded::Partition(links))) => cut == links,
@@ -363,9 +363,9 @@ impl<S: Subject> Reproducer<'_, S> {
             if let Some(reproduction) = &reproduction {
                 identical &= events(&replayed.trace).eq(events(&reproduction.trace))
                     && replayed
-                        .judged
-                        .told
-                        .has_history_of(&*reproduction.judged.told);
+                        .run
+                        .history
+                        .has_history_of(&*reproduction.run.history);
             }
             reproduction = Some(replayed);
         }

@@ -31,12 +31,12 @@ impl Situations {
     }
 
     /// Adds those of a run and its history.
-    pub(crate) fn add_run(&mut self, CheckedRun { run, told }: &CheckedRun) {
-        let of_history = told.situations().into_iter();
+    pub(crate) fn add_run(&mut self, CheckedRun { record, history }: &CheckedRun) {
+        let of_history = history.situations().into_iter();
         self.named
-            .add(of_history.chain(run.situations.iter().copied()));
-        self.add_levels(&**told);
-        self.facts.add(run.facts.iter());
+            .add(of_history.chain(record.situations.iter().copied()));
+        self.add_levels(&**history);
+        self.facts.add(record.facts.iter());
     }
 
     fn add_levels(&mut self, checked: &dyn AnyJudged) {

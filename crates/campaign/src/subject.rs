@@ -163,7 +163,7 @@ pub enum Purpose {
 #[derive(Clone, Debug)]
 pub struct ObservedRun {
     /// The run and its verdict. If a node failed, they cover what was recorded until then.
-    pub judged: CheckedRun,
+    pub run: CheckedRun,
     /// The trace: a JSON object for each message, one per line.
     pub trace: String,
     /// The stderr of each node, by its name.
@@ -187,12 +187,12 @@ impl ObservedRun {
         let run = run_untraced()?;
         let mut observed = Self {
             breach: Breach::of_recovery(&run),
-            judged: run,
+            run,
             trace: String::new(),
             logs: Vec::new(),
         };
         if purpose == Purpose::Repeat || purpose == Purpose::Search && observed.is_finding() {
-            (observed.judged, observed.trace) = run_traced()?;
+            (observed.run, observed.trace) = run_traced()?;
         }
         Ok(observed)
     }
@@ -213,13 +213,13 @@ impl ObservedRun {
             matches!(
                 failure.kind(),
                 FailureKind::Start | FailureKind::Mute | FailureKind::Service
-            ) || self.judged.run.steps.is_empty()
+            ) || self.run.record.steps.is_empty()
         })
     }
 
     /// Whether its history or its logs violate something.
     pub fn is_violation(&self) -> bool {
-        self.judged.told.outcome() == Outcome::Violated || self.log_violation().is_some()
+        self.run.history.outcome() == Outcome::Violated || self.log_violation().is_some()
     }
 
     /// The violation in its logs, if any.
@@ -232,7 +232,7 @@ impl ObservedRun {
         if self.is_violation() {
             Outcome::Violated
         } else {
-            self.judged.told.outcome()
+            self.run.history.outcome()
         }
     }
 

@@ -125,18 +125,21 @@ impl Tally {
 
     /// Counts a run.
     pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
-        self.count_as(checked.told.outcome(), plan, checked);
+        self.count_as(checked.history.outcome(), plan, checked);
     }
 
     /// Counts the messages and the faults of a run that the failure of a node has ended. It has no outcome.
     pub(crate) fn count_failed(&mut self, plan: &Plan, checked: &CheckedRun) {
-        self.traffic.add(&checked.run.traffic);
+        self.traffic.add(&checked.record.traffic);
         self.count_faults(plan, checked, |_| true);
     }
 
     /// Counts a run with this outcome, which may follow from its logs.
     pub(crate) fn count_as(&mut self, outcome: Outcome, plan: &Plan, checked: &CheckedRun) {
-        let CheckedRun { run, told: history } = checked;
+        let CheckedRun {
+            record: run,
+            history,
+        } = checked;
         *self.outcomes.entry(outcome).or_default() += 1;
         self.operations += run.planned as u64;
         self.final_reads += (history.operations() - run.planned) as u64;
@@ -186,7 +189,7 @@ impl Tally {
     fn count_big_writes(&mut self, plan: &Plan, checked: &CheckedRun) {
         let length = |value: &Json| value.as_str().map_or(0, str::len);
         let longest = plan.values.iter().map(length).max().unwrap_or(0);
-        let steps = checked.run.steps.iter();
+        let steps = checked.record.steps.iter();
         for ((client, step), operation) in steps.zip(checked.operations()) {
             let act = plan.clients[*client][*step].act;
             let value = act
@@ -206,7 +209,7 @@ impl Tally {
         checked: &CheckedRun,
         is_wanted: fn(FaultName) -> bool,
     ) {
-        let run = &checked.run;
+        let run = &checked.record;
         for (fault, record) in plan.faults.iter().zip(&run.faults) {
             if !is_wanted(fault.what.name()) {
                 continue;

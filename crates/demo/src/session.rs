@@ -179,8 +179,8 @@ pub(super) fn check<N: Steppable>(
     width: usize,
 ) -> Result<Answer, Refusal> {
     let run = play.check()?;
-    let outcome = run.told.outcome();
-    let report = sibcheck_reports::verdict(&*run.told, width - 2);
+    let outcome = run.history.outcome();
+    let report = sibcheck_reports::verdict(&*run.history, width - 2);
     let lines = report.lines().map(|line| format!("  {line}\n"));
     let mut text: String = lines.collect();
     if play.store().bug().is_some() && outcome != Outcome::Violated {

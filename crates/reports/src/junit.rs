@@ -256,7 +256,7 @@ fn check(result: &SubjectResult, report: &Report) -> TestSuite {
         ));
         return suite;
     }
-    let found = proof.map(|proof| proof.run.told.violations());
+    let found = proof.map(|proof| proof.run.history.violations());
     suite.add_test_cases(invariants(
         result.promise(),
         result.tested(),
@@ -487,7 +487,13 @@ fn conform(report: &conform::ConformResult) -> TestSuite {
         suite.add_test_case(match &case.result {
             result if result.is_met() => passed(name),
             CaseResult::Run(demand) => {
-                let all: Vec<String> = demand.run.told.violations().iter().map(describe).collect();
+                let all: Vec<String> = demand
+                    .run
+                    .history
+                    .violations()
+                    .iter()
+                    .map(describe)
+                    .collect();
                 let all = [vec![demand.why_unmet()], all].concat().join("\n\n");
                 unsuccessful(name, NonSuccessKind::Failure, "demand", &all)
             }

@@ -93,7 +93,7 @@ pub(super) fn slow_links(proof: &Proof) -> Option<String> {
         .map(|link| link.latency)
         .chain([network.node_latency]);
     let longest = Duration::from_nanos(latencies.map(|latency| latency.longest().0).max()?);
-    (longest >= SLOW && proof.run.run.traffic.between > 0)
+    (longest >= SLOW && proof.run.record.traffic.between > 0)
         .then(|| format!("messages between nodes had latencies of up to {longest:.1?} in this run"))
 }
 

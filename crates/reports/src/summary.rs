@@ -156,7 +156,7 @@ pub(super) fn check(result: &SubjectResult, report: &Report) -> Item {
     let breach = proof.and_then(|proof| proof.breach.as_ref());
     let (mut end, mut line, mut details) = match (proof, breach, refused) {
         (Some(proof), _, _) if proof.run.violates(None) => {
-            let checked = &*proof.run.told;
+            let checked = &*proof.run.history;
             let line = headline(checked).unwrap_or_default();
             let text = verdict(checked);
             (ItemOutcome::Checked(Outcome::Violated), line, text)

@@ -64,7 +64,7 @@ pub struct DemandRun {
 impl DemandRun {
     /// The run of a demand, with its message trace.
     pub fn new(demand: &Demand, run: CheckedRun, trace: &str) -> Self {
-        let history = &*run.told;
+        let history = &*run.history;
         Self {
             denied: demand.denied(history),
             refused: Demand::refused(history),
@@ -79,12 +79,12 @@ impl DemandRun {
 
     /// Whether no operation was denied and nothing was violated.
     pub fn is_met(&self) -> bool {
-        self.denied.is_none() && self.run.told.outcome() != Outcome::Violated
+        self.denied.is_none() && self.run.history.outcome() != Outcome::Violated
     }
 
     /// Why the demand is not met.
     pub fn why_unmet(&self) -> String {
-        let history = &*self.run.told;
+        let history = &*self.run.history;
         let violations = history.violations();
         let (op, what) = match (self.denied, violations.first()) {
             (None, Some(violation)) => return violation.anomaly.to_string(),

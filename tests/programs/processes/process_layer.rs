@@ -218,7 +218,7 @@ fn a_partial_line_at_exit_is_handed_over() {
     let ExternalError::Died {
         ref name,
         status,
-        ref last_words,
+        ref stderr_tail,
         ..
     } = error
     else {
@@ -228,7 +228,7 @@ fn a_partial_line_at_exit_is_handed_over() {
         (name.as_str(), status.and_then(|status| status.code())),
         ("n1", Some(3))
     );
-    assert_eq!(last_words.tail, ["why"]);
+    assert_eq!(stderr_tail.tail, ["why"]);
     assert!(
         error.to_string().contains("n1 died (exit status: 3)"),
         "{error}"

@@ -42,7 +42,7 @@ fn the_number_of_runs_at_once_changes_nothing() {
     for node in [CORRECT, LOSSY] {
         let summary_with = |jobs| {
             let subject = subject(node, jobs);
-            let (campaign, found) = state(&subject, jobs);
+            let (campaign, found) = campaign(&subject, jobs);
             let state = campaign.state();
             let found = found.map(|found| (found.seed, found.plan, found.observed.trace));
             let statistics = (subject.delivered(), subject.tolerated(), subject.leaks());
@@ -66,7 +66,7 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
         return;
     }
     let subject = subject(LOSSY, 0);
-    let (campaign, found) = state(&subject, 2);
+    let (campaign, found) = campaign(&subject, 2);
     let first = found.unwrap();
     assert!(campaign.state().levels.iter().any(|level| level.failed));
     assert!(
@@ -85,7 +85,7 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
     );
     let (plan, observed) = again.smallest.unwrap();
     assert!(plan.operations() <= 4, "{:?}", plan.clients);
-    assert_eq!(observed.judged.told.outcome(), Outcome::Violated);
+    assert_eq!(observed.run.history.outcome(), Outcome::Violated);
     assert_eq!(again.repeats, None, "it fails alike each time");
     assert!(tries > 0 && again.tries > 0);
 }

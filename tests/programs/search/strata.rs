@@ -58,8 +58,8 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
         ProgramUnderTest::new(Program::new(argv, Dialect::Vc, folder))
     };
     let outcome = |subject: &ProgramUnderTest, seed| {
-        let checked_run = subject.run(&plan(seed), Purpose::Search).unwrap().judged;
-        checked_run.told.outcome()
+        let checked_run = subject.run(&plan(seed), Purpose::Search).unwrap().run;
+        checked_run.history.outcome()
     };
     of_each(&[0, 1, 77, 123_456, 900_000_001, 31, 58], |&first| {
         let forgetful = subject(first, &[]);
@@ -70,9 +70,9 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
     let correct = subject(STRATA, &["--keep"]);
     let mut ahead = Vec::new();
     for seed in 0..STRATA {
-        let checked_run = correct.run(&plan(seed), Purpose::Search).unwrap().judged;
-        assert_eq!(checked_run.told.outcome(), Outcome::Valid, "seed {seed}");
-        ahead.push(count(&checked_run.run, CONTEXTS_AHEAD));
+        let checked_run = correct.run(&plan(seed), Purpose::Search).unwrap().run;
+        assert_eq!(checked_run.history.outcome(), Outcome::Valid, "seed {seed}");
+        ahead.push(count(&checked_run.record, CONTEXTS_AHEAD));
     }
     assert!(ahead[0] == 0 && ahead[2] > 20, "{ahead:?}");
 }
@@ -105,9 +105,9 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
         let observed = subject.run(&plan, Purpose::Search).unwrap();
         assert_eq!(observed.breach, None);
-        observed.judged
+        observed.run
     };
-    let violated = |checked_run: &CheckedRun| checked_run.told.outcome() == Outcome::Violated;
+    let violated = |checked_run: &CheckedRun| checked_run.history.outcome() == Outcome::Violated;
     let flags = ["--delete-all", "--no-deleted-leaves", "--winner-only"];
     of_each(&flags, |flag| {
         for first in [0, 33] {
@@ -122,10 +122,10 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         let checked_run = run(&[], seed);
         assert!(!violated(&checked_run), "seed {seed}");
         writes += count(
-            &checked_run.run,
+            &checked_run.record,
             "writes in place of one of several siblings",
         );
-        deletes += count(&checked_run.run, "deletes of one of several siblings");
+        deletes += count(&checked_run.record, "deletes of one of several siblings");
     }
     assert!(
         writes > 50 && deletes > 5,

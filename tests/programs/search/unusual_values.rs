@@ -255,8 +255,8 @@ fn first_violation(name: &str, flag: &str, seeds: Range<u64>, left_out: Kinds) -
     };
     seeds.into_iter().find(|seed| {
         let plan = generate(&shape, &mut SeededChoices::new(*seed), String::new());
-        let run = subject.run(&plan, Purpose::Search).unwrap().judged;
-        run.told.outcome() == Outcome::Violated
+        let run = subject.run(&plan, Purpose::Search).unwrap().run;
+        run.history.outcome() == Outcome::Violated
     })
 }
 

@@ -51,8 +51,8 @@ fn first_violation(mistake: &str, seed: u64, most: u64) -> Option<u64> {
     (LOWER_RUNS..most).find_map(|run| {
         let seed = seed.wrapping_add(run - LOWER_RUNS);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-        let checked_run = subject.run(&plan, Purpose::Search).unwrap().judged;
-        (checked_run.told.outcome() == Outcome::Violated).then_some(run + 1)
+        let checked_run = subject.run(&plan, Purpose::Search).unwrap().run;
+        (checked_run.history.outcome() == Outcome::Violated).then_some(run + 1)
     })
 }
 

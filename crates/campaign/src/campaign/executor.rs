@@ -70,7 +70,7 @@ impl<S: Subject> Executor<'_, S> {
             (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
             (None | Some(SourceKind::Scenario), true) => {
                 let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
-                add_outcomes(&mut seen, &observed.judged);
+                add_outcomes(&mut seen, &observed.run);
                 behaviours = (!observed.is_finding()).then_some(seen);
                 Some((observed, learned))
             }
@@ -92,9 +92,9 @@ impl<S: Subject> Executor<'_, S> {
             .map(|level| count(&self.levels[level], &plan, &observed));
         let mut uncounted = Tally::default();
         if counts.is_none() && !observed.is_finding() {
-            uncounted.count_faults(&plan, &observed.judged, FaultName::is_internal);
+            uncounted.count_faults(&plan, &observed.run, FaultName::is_internal);
         }
-        let shortfalls = observed.judged.run.shortfalls.clone();
+        let shortfalls = observed.run.record.shortfalls.clone();
         let failure = Some(observed).filter(ObservedRun::is_finding);
         if let Some(observed) = &failure {
             drop_unreached_steps(&mut plan, observed);
@@ -115,26 +115,26 @@ impl<S: Subject> Executor<'_, S> {
 fn count(level: &FaultLevel, plan: &Plan, observed: &ObservedRun) -> (Tally, FaultLevel) {
     let mut tally = Tally::default();
     if observed.breakdown().is_none() {
-        tally.count_as(observed.outcome(), plan, &observed.judged);
+        tally.count_as(observed.outcome(), plan, &observed.run);
     } else {
-        tally.count_failed(plan, &observed.judged);
+        tally.count_failed(plan, &observed.run);
     }
     let mut level = FaultLevel::new(level.name, Vec::new(), level.own.clone());
     if observed.is_finding() {
         level.failed = true;
     } else {
-        level.count(plan, &observed.judged);
+        level.count(plan, &observed.run);
     }
     (tally, level)
 }
 
 /// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
 pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &ObservedRun) {
-    if observed.breach.is_some() || observed.judged.run.cut_short.is_some() {
+    if observed.breach.is_some() || observed.run.record.cut_short.is_some() {
         return;
     }
     let mut reached = vec![0; plan.clients.len()];
-    for (client, step) in &observed.judged.run.steps {
+    for (client, step) in &observed.run.record.steps {
         reached[*client] = step + 1;
     }
     for (steps, reached) in plan.clients.iter_mut().zip(reached) {

@@ -44,10 +44,9 @@ impl CampaignState {
         }
         let FirstFailure { plan, observed, .. } = failure;
         if observed.is_violation() {
-            self.tally
-                .count_as(observed.outcome(), plan, &observed.judged);
+            self.tally.count_as(observed.outcome(), plan, &observed.run);
         } else {
-            self.tally.count_failed(plan, &observed.judged);
+            self.tally.count_failed(plan, &observed.run);
         }
     }
 

@@ -39,10 +39,7 @@ pub fn pace_clients(subject: &ProgramUnderTest, shape: &mut Shape) {
     else {
         return;
     };
-    let planned = observed
-        .judged
-        .operations()
-        .take(observed.judged.run.planned);
+    let planned = observed.run.operations().take(observed.run.record.planned);
     let unanswered = planned
         .filter(|operation| operation.status == Status::Info)
         .count();

@@ -110,7 +110,7 @@ impl CrashSites {
             .map(|operation| Nanos(operation.invoked));
         let source = Arc::new(SourceRun {
             run: plan.clone(),
-            begun: times.zip(checked.run.steps.iter().copied()).collect(),
+            begun: times.zip(checked.record.steps.iter().copied()).collect(),
             cost,
         });
         for (hash, points) in &operations.by_site {

@@ -162,10 +162,10 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
     let Some(checked) = served_run(Time::Virtual) else {
         return served_run(Time::Lockstep).is_some();
     };
-    let uses_services = checked.run.facts.has(Fact::ServiceRequest);
+    let uses_services = checked.record.facts.has(Fact::ServiceRequest);
     shape.nodes > 1
         && subject.dialect().has_shared_state()
-        && checked.run.traffic.between == 0
+        && checked.record.traffic.between == 0
         && !uses_services
         && !checked.violates(None)
 }
@@ -222,7 +222,7 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<ObservedRun, Incon
         .interrupt
         .within(program.startup_timeout + TIME_LIMIT, attempt)
     {
-        Ok((observed, _)) if observed.judged.run.machine_was_busy => Err(Inconclusive::Timeout),
+        Ok((observed, _)) if observed.run.record.machine_was_busy => Err(Inconclusive::Timeout),
         Ok((observed, _)) => Ok(observed),
         Err(RunError::Interrupted) => Err(Inconclusive::Timeout),
         _ => Err(Inconclusive::NodeFailure),
@@ -234,14 +234,14 @@ fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusi
     let observed = observe(subject, plan)?;
     observed
         .breach
-        .map_or(Ok(observed.judged), |_| Err(Inconclusive::NodeFailure))
+        .map_or(Ok(observed.run), |_| Err(Inconclusive::NodeFailure))
 }
 
 /// Whether a plan's claim holds by means of messages between the nodes.
 fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> {
     let checked = run(subject, plan)?;
-    match checked.told.outcome() {
-        _ if checked.run.traffic.between == 0 => Ok(false),
+    match checked.history.outcome() {
+        _ if checked.record.traffic.between == 0 => Ok(false),
         Outcome::Unknown => Err(Inconclusive::Unavailable),
         outcome => Ok(outcome == Outcome::Valid),
     }
@@ -300,7 +300,7 @@ fn survives(
 ) -> Result<bool, Inconclusive> {
     let mut plan = writing_plan(shape, writes)?;
     subject.fit(&mut plan, shape);
-    let (written, settle) = (run(subject, &plan)?.run.healed, plan.settle_ns);
+    let (written, settle) = (run(subject, &plan)?.record.healed, plan.settle_ns);
     for node in 0..plan.nodes {
         add_fault(
             &mut plan,
@@ -319,9 +319,9 @@ fn survives(
     if observed.is_finding() {
         return Ok(false);
     }
-    let checked = observed.judged;
+    let checked = observed.run;
     if checked
-        .run
+        .record
         .shortfalls
         .iter()
         .any(|shortfall| !shortfall.is_of_time())
@@ -330,7 +330,7 @@ fn survives(
     }
     // The first run only suggested the time of the faults: this one may have gone differently.
     let is_in_order = gap_before_faults(&checked).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
-    let mut final_reads = checked.operations().skip(checked.run.first_final_read);
+    let mut final_reads = checked.operations().skip(checked.record.first_final_read);
     if is_in_order && final_reads.any(|read| read.status == Status::Ok) {
         Ok(true)
     } else {
@@ -345,7 +345,12 @@ fn gap_before_faults(checked: &CheckedRun) -> Option<Nanos> {
     for write in checked.operations().filter(|operation| operation.is_write) {
         written = written.max(write.completed.filter(|_| write.status == Status::Ok)?);
     }
-    let first_fault = checked.run.faults.iter().map(|fault| fault.began).min()??;
+    let first_fault = checked
+        .record
+        .faults
+        .iter()
+        .map(|fault| fault.began)
+        .min()??;
     first_fault.0.checked_sub(written).map(Nanos)
 }
 
@@ -362,7 +367,7 @@ fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconc
         end_ns: think_ns + plan.timeout_ns,
     }];
     Ok(run(subject, &plan)?
-        .run
+        .record
         .faults
         .iter()
         .any(|fault| fault.affected() > 0))

@@ -233,7 +233,7 @@ impl ProgramUnderTest {
     ) -> Result<ObservedRun, RunError> {
         let has_died = |observed: &ObservedRun| {
             let failure = observed.node_failure().map(NodeFailure::kind);
-            failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
+            failure == Some(FailureKind::Death) && observed.run.record.steps.is_empty()
         };
         let mut observed = self.program.files.until_started(
             || self.run_in_folder(plan, purpose, number, stats),
@@ -260,7 +260,7 @@ impl ProgramUnderTest {
         let run = |quiet_period, stats: &mut ProgramFacts| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
         let observed = run(None, stats)?;
         // Nodes that converge after a silent wait do have timers, which fired before it.
-        if purpose == Purpose::Search && has_converged(&observed.judged) {
+        if purpose == Purpose::Search && has_converged(&observed.run) {
             stats.tolerated.expect_timers();
         }
         // Real servers have not promised to converge within Maelstrom's time.
@@ -405,8 +405,9 @@ impl ProgramUnderTest {
             }
             breach => (None, breach.or_else(|| Breach::of_recovery(&checked))),
         };
-        let found =
-            checked.told.outcome() == Outcome::Violated || of_machine.is_some() || breach.is_some();
+        let found = checked.history.outcome() == Outcome::Violated
+            || of_machine.is_some()
+            || breach.is_some();
         let logging = if purpose == Purpose::Search {
             self.logging
         } else {
@@ -442,7 +443,7 @@ impl ProgramUnderTest {
             return Err(RunError::Interrupted);
         }
         if let Some(failure) = of_machine
-            && checked.told.outcome() != Outcome::Violated
+            && checked.history.outcome() != Outcome::Violated
         {
             return Err(RunError::Machine(failure.to_string()));
         }
@@ -450,7 +451,7 @@ impl ProgramUnderTest {
             self.log_checks.add(&log_counts);
         }
         Ok(ObservedRun {
-            judged: checked,
+            run: checked,
             trace,
             logs,
             breach,
@@ -503,7 +504,7 @@ fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W
 
 /// Whether all final reads of a run have succeeded, and none is wrong.
 fn has_converged(checked: &CheckedRun) -> bool {
-    let mut final_reads = checked.operations().skip(checked.run.first_final_read);
+    let mut final_reads = checked.operations().skip(checked.record.first_final_read);
     !checked.violates(None) && final_reads.all(|read| read.status == Status::Ok)
 }
 

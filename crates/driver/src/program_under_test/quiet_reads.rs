@@ -15,7 +15,7 @@ use sibcheck_simulator::{
 
 /// If a run has to be repeated, how long the nodes are to be left alone at least: twice as long as they needed in it.
 pub(super) fn period_for_rerun(plan: &Plan, observed: &ObservedRun) -> Option<Nanos> {
-    let run = &observed.judged.run;
+    let run = &observed.run.record;
     // Other stores may rely on read repair, and Maelstrom has no final reads for transactions.
     let must_converge_alone = plan
         .program
@@ -32,6 +32,6 @@ pub(super) fn period_for_rerun(plan: &Plan, observed: &ObservedRun) -> Option<Na
     if !must_converge_alone || !was_repaired {
         return None;
     }
-    let last_round = observed.judged.operations().nth(run.first_final_read)?;
+    let last_round = observed.run.operations().nth(run.first_final_read)?;
     Some(Nanos(last_round.invoked).since(run.healed).times(2))
 }

@@ -9,7 +9,7 @@ use crate::driver::FailureKind;
 
 fn has_served(observed: &ObservedRun) -> bool {
     observed
-        .judged
+        .run
         .operations()
         .any(|operation| operation.status == Status::Ok)
 }
@@ -29,7 +29,7 @@ impl ProgramUnderTest {
             return Ok(observed);
         };
         // Reordering is on from the start, and stops no server.
-        let mut faults = plan.faults.iter().zip(&observed.judged.run.faults);
+        let mut faults = plan.faults.iter().zip(&observed.run.record.faults);
         let had_faults = faults.any(|(fault, record)| {
             fault.what.name().is_internal()
                 || fault.what != FaultKind::Reorder && record.began.is_some()

@@ -210,7 +210,7 @@ pub(super) fn write_result(
     match &result.proof {
         Some(proof) => {
             writeln!(out)?;
-            out.push_str(&picture(&*proof.run.told, &proof.trace, canvas));
+            out.push_str(&picture(&*proof.run.history, &proof.trace, canvas));
             write_proof(out, proof, result, width)
         }
         None => Ok(()),

@@ -87,7 +87,7 @@ pub(super) fn write_conform(out: &mut String, report: &ConformResult, width: usi
 
 /// The violations in the run of a demand, and its messages.
 fn write_demand_run(out: &mut String, demand: &DemandRun, width: usize) -> fmt::Result {
-    write_violations(out, &*demand.run.told, "", Others::Names, width)?;
+    write_violations(out, &*demand.run.history, "", Others::Names, width)?;
     writeln!(out, "  messages")?;
     for (from, to, body) in &demand.client_messages {
         let line = Outside(format!("{from} → {to}  {body}")).to_string();

@@ -68,7 +68,7 @@ fn write_finding(
 ) -> fmt::Result {
     let mut headline = String::new();
     let mut end = String::new();
-    let checked = &*proof.run.told;
+    let checked = &*proof.run.history;
     write_headline(&mut headline, result, report, &dialect_of(result))?;
     write_context(&mut end, result, proof, width)?;
     if let Some(files) = result.provided_files() {
@@ -105,7 +105,7 @@ fn write_context(
     proof: &Proof,
     width: usize,
 ) -> fmt::Result {
-    let causes = timeline::causes(&*proof.run.told, &proof.trace);
+    let causes = timeline::causes(&*proof.run.history, &proof.trace);
     // The failure of a node quotes the end of its log.
     let failure = proof
         .breach

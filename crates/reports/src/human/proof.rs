@@ -25,7 +25,7 @@ pub(super) fn write_proof(
     result: &SubjectResult,
     width: usize,
 ) -> fmt::Result {
-    if let Some((lead, others)) = lead_and_others(&*proof.run.told) {
+    if let Some((lead, others)) = lead_and_others(&*proof.run.history) {
         out.push_str(&fitted(&paragraphs(&lead, true, width), None, width));
         Others::Sentences.write(out, &lead, &others, width)?;
         if let Some(breach) = &proof.breach {
@@ -91,7 +91,7 @@ pub(super) fn write_failure(
             _ => writeln!(out, "  {line}")?,
         }
     }
-    let steps = last_steps(&*proof.run.told, operations, width);
+    let steps = last_steps(&*proof.run.history, operations, width);
     writeln!(out, "{}", indented(&steps, "  "))
 }
 

@@ -439,7 +439,7 @@ fn program(program: &ProgramFigures, result: &SubjectResult) -> objects::Program
 
 /// The verdict on a run: that on its history, with the violation in its logs if it has one.
 pub fn verdict_of_run(run: &CheckedRun, breach: Option<&Breach>) -> Json {
-    let mut verdict = run.told.to_json();
+    let mut verdict = run.history.to_json();
     if let Some(Breach::Log(violation)) = breach {
         verdict["outcome"] = Outcome::Violated.name().into();
         verdict["log_violation"] = json!({
@@ -504,7 +504,7 @@ fn protocol_test(case: &ConformCase) -> objects::ProtocolTest {
             test.run = Some(objects::ProtocolRun {
                 fault: (!demand.is_met()).then(|| demand.why_unmet()),
                 refused: demand.refused.0,
-                verdict: demand.run.told.to_json(),
+                verdict: demand.run.history.to_json(),
                 said: messages
                     .map(|(from, to, body)| json!({"from": from, "to": to, "body": body}))
                     .collect(),

@@ -23,7 +23,7 @@ pub(super) fn subject_section(result: &SubjectResult, outcome: Outcome, at: usiz
     let subject = result.subject();
     let proof = result.proof.as_ref();
     let sentence =
-        proof.and_then(|proof| title(&*proof.run.told).or(proof.log_violation().map(log_title)));
+        proof.and_then(|proof| title(&*proof.run.history).or(proof.log_violation().map(log_title)));
     let title = sentence.unwrap_or_else(|| match outcome {
         _ if result.failed() || proof.is_some() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(
@@ -47,12 +47,12 @@ pub(super) fn subject_section(result: &SubjectResult, outcome: Outcome, at: usiz
 }
 
 fn found(result: &SubjectResult, proof: &Proof, at: usize) -> Markup {
-    let causes_of_run = timeline::causes(&*proof.run.told, &proof.trace);
+    let causes_of_run = timeline::causes(&*proof.run.history, &proof.trace);
     html! {
         @if result.basis.is_conditional() { (text(&phrases::conditions_text(&result.basis))) }
         @if let Some(breach) = &proof.breach { (text(&breach.to_string())) }
         (super::causes(causes_of_run.iter().cloned().chain(phrases::slow_links(proof))))
-        (proof::checked_history(&*proof.run.told, &proof.trace, at))
+        (proof::checked_history(&*proof.run.history, &proof.trace, at))
         h2 { "Reproduce it" }
         p {
             @if proof.shrunk.tries > 0 && proof.shrunk.plan.operations() > 0 {

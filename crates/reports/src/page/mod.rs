@@ -53,7 +53,7 @@ fn causes(all: impl IntoIterator<Item = String>) -> Markup {
 
 /// The page that is saved with a finding: its proof, and the run that shows it.
 pub fn of_run(observed: &ObservedRun) -> String {
-    let checked = &*observed.judged.told;
+    let checked = &*observed.run.history;
     let failure = observed.breach.as_ref().map(ToString::to_string);
     let notes = crate::timeline::notes(checked, &observed.trace);
     let mut causes = crate::timeline::causes(checked, &observed.trace);
@@ -63,7 +63,7 @@ pub fn of_run(observed: &ObservedRun) -> String {
         (self::causes(causes.iter().cloned()))
         (proof::checked_history(checked, &observed.trace, 0))
         @for note in notes.iter().filter(|note| !causes.contains(note)) { p { (note) } }
-        (message_statistics(&observed.judged))
+        (message_statistics(&observed.run))
     };
     document(&[Section {
         subject: String::new(),
@@ -145,7 +145,7 @@ fn document(sections: &[Section]) -> String {
 
 /// The messages and faults of one run.
 fn message_statistics(run: &CheckedRun) -> Markup {
-    let traffic = &run.run.traffic;
+    let traffic = &run.record.traffic;
     let fates = [
         ("sent", traffic.sent),
         ("between nodes", traffic.between),
