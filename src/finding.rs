@@ -143,7 +143,8 @@ impl FindingHandler<'_> {
             None | Some(Breach::Node(_)) => "a node failed",
             Some(breach) => breach.label(),
         };
-        let (name, what) = (subject.name(), anomaly.unwrap_or(failure));
+        let name = subject.name();
+let what = anomaly.unwrap_or(failure);
         if let Some(guarantee) = needs.guarantees.first() {
             self.observer.note(&format!(
                 "{name}: conditional finding ({what}), which needs {guarantee}; {how}"

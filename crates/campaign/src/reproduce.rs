@@ -342,7 +342,9 @@ impl<S: Subject> Reproducer<'_, S> {
     /// one, and how often the finding occurred, unless every run was the same.
     fn replay(&mut self, plan: &Plan, limit: Duration) -> (Option<ObservedRun>, Option<Repeats>) {
         let mut reproduction: Option<ObservedRun> = None;
-        let (mut failed, mut runs, mut identical) = (0, 0, true);
+        let mut failed = 0;
+let mut runs = 0;
+let mut identical = true;
         let watch = Stopwatch::start();
         let limit = if self.finding.is_worth_many_runs() {
             limit

@@ -173,10 +173,8 @@ impl LineSplitter {
                 lines: self.count,
             });
         }
-        let (lines, bytes) = (
-            self.count - self.burst_start.0,
-            self.bytes - self.burst_start.1,
-        );
+        let lines = self.count - self.burst_start.0;
+let bytes = self.bytes - self.burst_start.1;
         if lines > self.limits.burst_lines || bytes > self.limits.burst_bytes {
             return Err(Storm::Burst { lines, bytes });
         }

@@ -195,7 +195,8 @@ pub(crate) const SOURCES: &[PlanSource] = &[
 ];
 
 fn actions(input: &SourceInput<'_>) -> Vec<Plan> {
-    let (offered, random) = (input.subject.offered_actions(), &mut input.random());
+    let offered = input.subject.offered_actions();
+let random = &mut input.random();
     if offered.is_empty() {
         return Vec::new();
     }

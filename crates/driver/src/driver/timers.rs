@@ -419,7 +419,8 @@ fn serve_requests(
     environment: &mut Environment,
     lines: &mut Vec<StdoutLine>,
 ) -> Result<(), ExternalError> {
-    let (mut at, mut served) = (0, 0);
+    let mut at = 0;
+let mut served = 0;
     while let Some(line) = lines.get(at)
         && served < MAX_SERVICE_REQUESTS
     {

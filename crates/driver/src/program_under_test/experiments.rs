@@ -300,7 +300,8 @@ fn survives(
 ) -> Result<bool, Inconclusive> {
     let mut plan = writing_plan(shape, writes)?;
     subject.fit(&mut plan, shape);
-    let (written, settle) = (run(subject, &plan)?.record.healed, plan.settle_ns);
+    let written = run(subject, &plan)?.record.healed;
+let settle = plan.settle_ns;
     for node in 0..plan.nodes {
         add_fault(
             &mut plan,

@@ -69,7 +69,8 @@ impl Process {
         let began = stall.since;
         let mut checked_at = began + SHORT_WAIT;
         let mut deadline = None;
-        let (mut reads, mut read_at) = (0, None);
+        let mut reads = 0;
+let mut read_at = None;
         let mut looked_again_at = None;
         loop {
             let unsettled = match self.run_traced()? {

@@ -228,7 +228,8 @@ impl Prober {
         may_rename: bool,
     ) -> Result<Vec<Dialect>, DetectionError> {
         let first = self.find_dialects(all);
-        let (names, nodes) = (self.program.names.clone(), self.nodes);
+        let names = self.program.names.clone();
+let nodes = self.nodes;
         let may_do_better = match &first {
             Ok(_) => self.misaddressed,
             Err(DetectionError::Failed(failure)) => {
