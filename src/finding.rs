@@ -144,7 +144,7 @@ impl FindingHandler<'_> {
             Some(breach) => breach.label(),
         };
         let name = subject.name();
-let what = anomaly.unwrap_or(failure);
+        let what = anomaly.unwrap_or(failure);
         if let Some(guarantee) = needs.guarantees.first() {
             self.observer.note(&format!(
                 "{name}: conditional finding ({what}), which needs {guarantee}; {how}"

@@ -135,11 +135,17 @@ impl<'a> DialectSearch<'a> {
         for mut checked in take_results(&mut self.engine, |checked, finding| {
             add_inferences(checked, finding, &prepared.settings);
         }) {
-            let search = &self.engine.target.campaign;
-            add_figures(&mut checked, program, prepared, search);
+            let campaign = &self.engine.target.campaign;
+            add_figures(&mut checked, program, prepared, campaign);
             checked.basis.excluded = PlanScope::of_program(prepared, &self.withdrawn).exclusions();
-            let repeat =
-                repeat::of_dialect(job, program, &self.dialect, prepared, search, &mut checked);
+            let repeat = repeat::of_dialect(
+                job,
+                program,
+                &self.dialect,
+                prepared,
+                campaign,
+                &mut checked,
+            );
             self.repeat.get_or_insert(repeat);
             self.engine.target.complete_passed(&mut checked);
             if job.share() == Shard::WHOLE {

@@ -343,8 +343,8 @@ impl<S: Subject> Reproducer<'_, S> {
     fn replay(&mut self, plan: &Plan, limit: Duration) -> (Option<ObservedRun>, Option<Repeats>) {
         let mut reproduction: Option<ObservedRun> = None;
         let mut failed = 0;
-let mut runs = 0;
-let mut identical = true;
+        let mut runs = 0;
+        let mut identical = true;
         let watch = Stopwatch::start();
         let limit = if self.finding.is_worth_many_runs() {
             limit

@@ -174,7 +174,7 @@ impl LineSplitter {
             });
         }
         let lines = self.count - self.burst_start.0;
-let bytes = self.bytes - self.burst_start.1;
+        let bytes = self.bytes - self.burst_start.1;
         if lines > self.limits.burst_lines || bytes > self.limits.burst_bytes {
             return Err(Storm::Burst { lines, bytes });
         }

@@ -209,7 +209,10 @@ fn ahead(wait: u64, relay: bool) -> u64 {
             step(1, wait, write(1, ContextChoice::LastRead)),
         ]);
     }
-    count(&runs::checked(Store::VERSIONED, &plan).run, CONTEXTS_AHEAD)
+    count(
+        &runs::checked(Store::VERSIONED, &plan).record,
+        CONTEXTS_AHEAD,
+    )
 }
 
 /// The first write arrives after 10 ns. Its copies are sent then and arrive at 1,010 ns. The second write is

@@ -196,7 +196,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
 
 fn actions(input: &SourceInput<'_>) -> Vec<Plan> {
     let offered = input.subject.offered_actions();
-let random = &mut input.random();
+    let random = &mut input.random();
     if offered.is_empty() {
         return Vec::new();
     }

@@ -53,7 +53,7 @@ impl<W: Workload> External<'_, W> {
     fn route_all(&mut self, node: u32, lines: &[StdoutLine], out: &mut Vec<Output<Packet>>) {
         for line in lines {
             let bytes = line.bytes.len() as u64;
-let earlier = out.len();
+            let earlier = out.len();
             self.route(node, line, out);
             self.usage.bytes += bytes;
             // The number of requests limits that of responses.

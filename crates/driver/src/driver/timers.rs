@@ -420,7 +420,7 @@ fn serve_requests(
     lines: &mut Vec<StdoutLine>,
 ) -> Result<(), ExternalError> {
     let mut at = 0;
-let mut served = 0;
+    let mut served = 0;
     while let Some(line) = lines.get(at)
         && served < MAX_SERVICE_REQUESTS
     {

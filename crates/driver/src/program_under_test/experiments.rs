@@ -301,7 +301,7 @@ fn survives(
     let mut plan = writing_plan(shape, writes)?;
     subject.fit(&mut plan, shape);
     let written = run(subject, &plan)?.record.healed;
-let settle = plan.settle_ns;
+    let settle = plan.settle_ns;
     for node in 0..plan.nodes {
         add_fault(
             &mut plan,

@@ -70,7 +70,7 @@ impl Process {
         let mut checked_at = began + SHORT_WAIT;
         let mut deadline = None;
         let mut reads = 0;
-let mut read_at = None;
+        let mut read_at = None;
         let mut looked_again_at = None;
         loop {
             let unsettled = match self.run_traced()? {

@@ -229,7 +229,7 @@ impl Prober {
     ) -> Result<Vec<Dialect>, DetectionError> {
         let first = self.find_dialects(all);
         let names = self.program.names.clone();
-let nodes = self.nodes;
+        let nodes = self.nodes;
         let may_do_better = match &first {
             Ok(_) => self.misaddressed,
             Err(DetectionError::Failed(failure)) => {

@@ -131,7 +131,7 @@ impl ProbeCluster {
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
         let mut members = Vec::new();
-let status = StatusWriter::new(None, simulated);
+        let status = StatusWriter::new(None, simulated);
         for (node, name) in (0_u32..).zip(&names) {
             let mut launch = program
                 .launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
