@@ -226,11 +226,9 @@ impl CheckedRun {
         let mut suspects = vec![evidence_steps, steps(&evidence), client_steps, key_steps];
         // Programs get few attempts. If the cause is on other keys, it is still before the end of the evidence.
         let prefix = last.and_then(|last| self.record.steps.get(..=last.at()));
-        suspects.extend(
-            prefix
-                .filter(|_| plan.program.is_some())
-                .map(|steps| steps.iter().copied().collect()),
-        );
+        if plan.program.is_some() {
+            suspects.extend(prefix.map(|steps| steps.iter().copied().collect()));
+        }
         Some(self.shrink_hints(plan, suspects))
     }
 

@@ -204,7 +204,11 @@ impl ObservedRun {
 
     /// Its breach, unless its history or its logs violate something, which counts for more.
     pub fn breakdown(&self) -> Option<&Breach> {
-        self.breach.as_ref().filter(|_| !self.is_violation())
+        if self.is_violation() {
+            None
+        } else {
+            self.breach.as_ref()
+        }
     }
 
     /// Whether a node failed before the first request, or in a way that does not depend on the requests.

@@ -178,9 +178,10 @@ impl Tally {
         if plan.program.is_some() {
             self.count_big_writes(plan, checked);
         }
-        let is_timed = !run.facts.has(Fact::UnseenTimers);
-        for delay in history.delays().iter().filter(|_| is_timed) {
-            *self.delays.entry(delay / 1_000_000).or_default() += 1;
+        if !run.facts.has(Fact::UnseenTimers) {
+            for delay in history.delays() {
+                *self.delays.entry(delay / 1_000_000).or_default() += 1;
+            }
         }
         self.count_faults(plan, checked, |_| true);
     }

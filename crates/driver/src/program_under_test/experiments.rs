@@ -98,10 +98,10 @@ impl Experiment {
             }
             prober.localhost_ports = subject.localhost_ports.clone();
             let answer = probe(&mut prober);
-            prober
-                .take_inconclusive()
-                .filter(|_| !answer)
-                .map_or(Ok(answer), Err)
+            match prober.take_inconclusive() {
+                Some(reason) if !answer => Err(reason),
+                _ => Ok(answer),
+            }
         };
         let quorum = Shape {
             claim: Claim::Quorum,
@@ -344,7 +344,10 @@ fn survives(
 fn gap_before_faults(checked: &CheckedRun) -> Option<Nanos> {
     let mut written = 0;
     for write in checked.operations().filter(|operation| operation.is_write) {
-        written = written.max(write.completed.filter(|_| write.status == Status::Ok)?);
+        if write.status != Status::Ok {
+            return None;
+        }
+        written = written.max(write.completed?);
     }
     let first_fault = checked
         .record

@@ -358,9 +358,11 @@ impl Prober {
         let only_answered = answered
             .first()
             .filter(|(kind, _)| answered.iter().all(|(other, _)| other == kind));
-        let uncoded = only_answered
-            .and_then(|(_, dialect)| dialect.clone())
-            .filter(|_| confirmed.is_empty());
+        let uncoded = if confirmed.is_empty() {
+            only_answered.and_then(|(_, dialect)| dialect.clone())
+        } else {
+            None
+        };
         if confirmed.iter().any(Dialect::has_shared_state) {
             return Ok(confirmed);
         }
@@ -372,9 +374,17 @@ impl Prober {
             .get("type")
             .is_some_and(|kind| kind == "no_such_request_ok");
         let refuses_anything = ErrorCode::of(&control) == Some(ErrorCode::TemporarilyUnavailable);
-        let unavailable = unavailable.filter(|_| confirmed.is_empty() || !refuses_anything);
-        let unconfirmed = plausible.into_iter().next().or(unavailable).or(uncoded);
-        confirmed.extend(well_formed.or(unconfirmed.filter(|_| !accepts_anything)));
+        let unavailable = if confirmed.is_empty() || !refuses_anything {
+            unavailable
+        } else {
+            None
+        };
+        let unconfirmed = if accepts_anything {
+            None
+        } else {
+            plausible.into_iter().next().or(unavailable).or(uncoded)
+        };
+        confirmed.extend(well_formed.or(unconfirmed));
         if !confirmed.is_empty() {
             return Ok(confirmed);
         }
