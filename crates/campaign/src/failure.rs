@@ -34,8 +34,8 @@ pub enum Breach {
 
 impl Breach {
     /// The breach of a run in which the cluster did not serve again, unless the run has a violation.
-    pub fn of_recovery(checked: &CheckedRun) -> Option<Self> {
-        (checked.record.has_not_recovered() && !checked.violates(None)).then_some(Self::NoRecovery)
+    pub fn of_recovery(run: &CheckedRun) -> Option<Self> {
+        (run.record.has_not_recovered() && !run.violates(None)).then_some(Self::NoRecovery)
     }
 
     /// The violation in the logs, if it is one.

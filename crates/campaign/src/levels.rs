@@ -174,8 +174,8 @@ impl FaultLevel {
     }
 
     /// Counts a run without a violation and without a failed node.
-    pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
-        let faults = plan.faults.iter().zip(&checked.record.faults);
+    pub fn count(&mut self, plan: &Plan, run: &CheckedRun) {
+        let faults = plan.faults.iter().zip(&run.record.faults);
         let affected: BTreeSet<FaultName> = faults
             .filter(|(_, record)| record.affected() > 0)
             .map(|(fault, _)| fault.what.name())
@@ -184,9 +184,7 @@ impl FaultLevel {
         let exercised = self.own.is_empty() || !affected.is_empty();
         self.affected.extend(affected);
         // A node may stay down after a fault of its disk, although that leaves the run without final reads.
-        if checked.history.outcome() == Outcome::Unknown
-            && !checked.record.facts.has(Fact::StayedDown)
-        {
+        if run.history.outcome() == Outcome::Unknown && !run.record.facts.has(Fact::StayedDown) {
             self.inconclusive += 1;
         } else if exercised {
             self.held += 1;

@@ -124,28 +124,25 @@ impl Tally {
     }
 
     /// Counts a run.
-    pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
-        self.count_as(checked.history.outcome(), plan, checked);
+    pub fn count(&mut self, plan: &Plan, run: &CheckedRun) {
+        self.count_as(run.history.outcome(), plan, run);
     }
 
     /// Counts the messages and the faults of a run that the failure of a node has ended. It has no outcome.
-    pub(crate) fn count_failed(&mut self, plan: &Plan, checked: &CheckedRun) {
-        self.traffic.add(&checked.record.traffic);
-        self.count_faults(plan, checked, |_| true);
+    pub(crate) fn count_failed(&mut self, plan: &Plan, run: &CheckedRun) {
+        self.traffic.add(&run.record.traffic);
+        self.count_faults(plan, run, |_| true);
     }
 
     /// Counts a run with this outcome, which may follow from its logs.
-    pub(crate) fn count_as(&mut self, outcome: Outcome, plan: &Plan, checked: &CheckedRun) {
-        let CheckedRun {
-            record: run,
-            history,
-        } = checked;
+    pub(crate) fn count_as(&mut self, outcome: Outcome, plan: &Plan, run: &CheckedRun) {
+        let CheckedRun { record, history } = run;
         *self.outcomes.entry(outcome).or_default() += 1;
-        self.operations += run.planned as u64;
-        self.final_reads += (history.operations() - run.planned) as u64;
-        self.traffic.add(&run.traffic);
-        self.situations.add_run(checked);
-        self.load.add(&run.load);
+        self.operations += record.planned as u64;
+        self.final_reads += (history.operations() - record.planned) as u64;
+        self.traffic.add(&record.traffic);
+        self.situations.add_run(run);
+        self.load.add(&record.load);
         let vacuous = |invariant| {
             plan.program.as_ref().is_some_and(
                 |dialect| with_words!(dialect.words(), W, words => words.cannot_break(invariant)),
@@ -165,7 +162,7 @@ impl Tally {
                 *self.unknown.entry(reason).or_default() += 1;
             }
         }
-        for operation in checked.operations() {
+        for operation in run.operations() {
             if let Some(power) = operation.latency_power() {
                 *self.latencies.entry(power).or_default() += 1;
             }
@@ -176,22 +173,22 @@ impl Tally {
             }
         }
         if plan.program.is_some() {
-            self.count_big_writes(plan, checked);
+            self.count_big_writes(plan, run);
         }
-        if !run.facts.has(Fact::UnseenTimers) {
+        if !record.facts.has(Fact::UnseenTimers) {
             for delay in history.delays() {
                 *self.delays.entry(delay / 1_000_000).or_default() += 1;
             }
         }
-        self.count_faults(plan, checked, |_| true);
+        self.count_faults(plan, run, |_| true);
     }
 
     /// Counts the writes of the longest strings.
-    fn count_big_writes(&mut self, plan: &Plan, checked: &CheckedRun) {
+    fn count_big_writes(&mut self, plan: &Plan, run: &CheckedRun) {
         let length = |value: &Json| value.as_str().map_or(0, str::len);
         let longest = plan.values.iter().map(length).max().unwrap_or(0);
-        let steps = checked.record.steps.iter();
-        for ((client, step), operation) in steps.zip(checked.operations()) {
+        let steps = run.record.steps.iter();
+        for ((client, step), operation) in steps.zip(run.operations()) {
             let act = plan.clients[*client][*step].act;
             let value = act
                 .values()
@@ -207,31 +204,30 @@ impl Tally {
     pub(crate) fn count_faults(
         &mut self,
         plan: &Plan,
-        checked: &CheckedRun,
+        run: &CheckedRun,
         is_wanted: fn(FaultName) -> bool,
     ) {
-        let run = &checked.record;
-        for (fault, record) in plan.faults.iter().zip(&run.faults) {
+        for (fault, effects) in plan.faults.iter().zip(&run.record.faults) {
             if !is_wanted(fault.what.name()) {
                 continue;
             }
             let count = self.faults.entry(fault.what.name()).or_default();
             count.planned += 1;
-            let affected = record.affected();
+            let affected = effects.affected();
             if affected == 0 {
                 continue;
             }
             count.exercised += 1;
             count.affected += affected;
-            if let (FaultName::Partition, Some(began)) = (fault.what.name(), record.began) {
-                let ended = record.ended.unwrap_or(run.healed);
+            if let (FaultName::Partition, Some(began)) = (fault.what.name(), effects.began) {
+                let ended = effects.ended.unwrap_or(run.record.healed);
                 let in_flight = |operation: &Operation<'_>| {
                     let completed = operation.completed;
                     operation.is_write
                         && operation.invoked <= ended.0
                         && completed.is_none_or(|completed| completed >= began.0)
                 };
-                let planned = checked.operations().take(run.planned);
+                let planned = run.operations().take(run.record.planned);
                 self.writes_during_partition += planned.filter(in_flight).count() as u64;
             }
         }

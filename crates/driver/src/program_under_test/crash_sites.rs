@@ -98,19 +98,17 @@ impl CrashSites {
     pub(super) fn add_run(
         &mut self,
         plan: &Plan,
-        checked: &CheckedRun,
+        run: &CheckedRun,
         operations: &FileOperations,
         cost: u64,
     ) {
         if operations.by_site.is_empty() {
             return;
         }
-        let times = checked
-            .operations()
-            .map(|operation| Nanos(operation.invoked));
+        let times = run.operations().map(|operation| Nanos(operation.invoked));
         let source = Arc::new(SourceRun {
             run: plan.clone(),
-            begun: times.zip(checked.record.steps.iter().copied()).collect(),
+            begun: times.zip(run.record.steps.iter().copied()).collect(),
             cost,
         });
         for (hash, points) in &operations.by_site {

@@ -151,23 +151,19 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
             PROBE_WRITES,
         )
         .ok()?;
-        let checked = run(subject, &plan).ok()?;
-        let has = |status| {
-            checked
-                .operations()
-                .any(|operation| operation.status == status)
-        };
-        (has(Status::Ok) && !has(Status::Info)).then_some(checked)
+        let run = run(subject, &plan).ok()?;
+        let has = |status| run.operations().any(|operation| operation.status == status);
+        (has(Status::Ok) && !has(Status::Info)).then_some(run)
     };
-    let Some(checked) = served_run(Time::Virtual) else {
+    let Some(run) = served_run(Time::Virtual) else {
         return served_run(Time::Lockstep).is_some();
     };
-    let uses_services = checked.record.facts.has(Fact::ServiceRequest);
+    let uses_services = run.record.facts.has(Fact::ServiceRequest);
     shape.nodes > 1
         && subject.dialect().has_shared_state()
-        && checked.record.traffic.between == 0
+        && run.record.traffic.between == 0
         && !uses_services
-        && !checked.violates(None)
+        && !run.violates(None)
 }
 
 /// The number of writes in such a run.
@@ -239,9 +235,9 @@ fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusi
 
 /// Whether a plan's claim holds by means of messages between the nodes.
 fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> {
-    let checked = run(subject, plan)?;
-    match checked.history.outcome() {
-        _ if checked.record.traffic.between == 0 => Ok(false),
+    let run = run(subject, plan)?;
+    match run.history.outcome() {
+        _ if run.record.traffic.between == 0 => Ok(false),
         Outcome::Unknown => Err(Inconclusive::Unavailable),
         outcome => Ok(outcome == Outcome::Valid),
     }
@@ -320,8 +316,8 @@ fn survives(
     if observed.is_finding() {
         return Ok(false);
     }
-    let checked = observed.run;
-    if checked
+    let run = observed.run;
+    if run
         .record
         .shortfalls
         .iter()
@@ -330,8 +326,8 @@ fn survives(
         return Err(Inconclusive::Unavailable);
     }
     // The first run only suggested the time of the faults: this one may have gone differently.
-    let is_in_order = gap_before_faults(&checked).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
-    let mut final_reads = checked.operations().skip(checked.record.first_final_read);
+    let is_in_order = gap_before_faults(&run).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
+    let mut final_reads = run.operations().skip(run.record.first_final_read);
     if is_in_order && final_reads.any(|read| read.status == Status::Ok) {
         Ok(true)
     } else {
@@ -341,20 +337,15 @@ fn survives(
 
 /// The time from the last acknowledgement of a write to the first fault. `None` unless all writes were acknowledged, and
 /// then all faults took place.
-fn gap_before_faults(checked: &CheckedRun) -> Option<Nanos> {
+fn gap_before_faults(run: &CheckedRun) -> Option<Nanos> {
     let mut written = 0;
-    for write in checked.operations().filter(|operation| operation.is_write) {
+    for write in run.operations().filter(|operation| operation.is_write) {
         if write.status != Status::Ok {
             return None;
         }
         written = written.max(write.completed?);
     }
-    let first_fault = checked
-        .record
-        .faults
-        .iter()
-        .map(|fault| fault.began)
-        .min()??;
+    let first_fault = run.record.faults.iter().map(|fault| fault.began).min()??;
     first_fault.0.checked_sub(written).map(Nanos)
 }
 

@@ -393,21 +393,20 @@ impl ProgramUnderTest {
         // The trace needs the names of the history.
         let client_names = recorded.history.clients.clone();
         let node_names = recorded.history.nodes.clone();
-        let checked = check_run::<W>(plan, recorded)?;
+        let run = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
             stats
                 .crash_sites
-                .add_run(plan, &checked, &nodes.file_operations, counts.cost);
+                .add_run(plan, &run, &nodes.file_operations, counts.cost);
         }
         let (of_machine, mut breach) = match breach {
             Some(Breach::Node(failure)) if failure.is_of_machine() => {
                 (Some(failure.without_place()), None)
             }
-            breach => (None, breach.or_else(|| Breach::of_recovery(&checked))),
+            breach => (None, breach.or_else(|| Breach::of_recovery(&run))),
         };
-        let found = checked.history.outcome() == Outcome::Violated
-            || of_machine.is_some()
-            || breach.is_some();
+        let found =
+            run.history.outcome() == Outcome::Violated || of_machine.is_some() || breach.is_some();
         let logging = if purpose == Purpose::Search {
             self.logging
         } else {
@@ -443,7 +442,7 @@ impl ProgramUnderTest {
             return Err(RunError::Interrupted);
         }
         if let Some(failure) = of_machine
-            && checked.history.outcome() != Outcome::Violated
+            && run.history.outcome() != Outcome::Violated
         {
             return Err(RunError::Machine(failure.to_string()));
         }
@@ -451,7 +450,7 @@ impl ProgramUnderTest {
             self.log_checks.add(&log_counts);
         }
         Ok(ObservedRun {
-            run: checked,
+            run: run,
             trace,
             logs,
             breach,
@@ -503,9 +502,9 @@ fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W
 }
 
 /// Whether all final reads of a run have succeeded, and none is wrong.
-fn has_converged(checked: &CheckedRun) -> bool {
-    let mut final_reads = checked.operations().skip(checked.record.first_final_read);
-    !checked.violates(None) && final_reads.all(|read| read.status == Status::Ok)
+fn has_converged(run: &CheckedRun) -> bool {
+    let mut final_reads = run.operations().skip(run.record.first_final_read);
+    !run.violates(None) && final_reads.all(|read| read.status == Status::Ok)
 }
 
 fn io_error(what: &str, folder: &Path, error: &io::Error) -> RunError {
