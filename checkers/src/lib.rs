@@ -68,7 +68,7 @@ pub use siblings::situations::{Situation, Situations};
 pub use siblings::{HistoryFault, Scarcity, situations, strongest, strongest::strongest};
 pub use verdict::{Invariant, Outcome, Verdict, Violation};
 
-use siblings::Examination;
+use siblings::SiblingAnalysis;
 
 /// Tests on every key of `history` everything that a claim or a [`Promise`] includes.
 ///
@@ -77,5 +77,5 @@ use siblings::Examination;
 /// When the history contradicts itself, so that no verdict on the store would mean anything.
 pub fn judge(history: &History, promise: impl Into<Promise>) -> Result<Verdict, HistoryFault> {
     let promise = promise.into();
-    Ok(Examination::of(history, &[promise])?.verdict(promise))
+    Ok(SiblingAnalysis::of(history, &[promise])?.verdict(promise))
 }

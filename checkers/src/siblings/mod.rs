@@ -1,6 +1,6 @@
 //! Checks stores that keep concurrent writes as siblings, in the manner of Dynamo and Riak.
 //!
-//! [`Examination`] is the entry: it matches reads with writes ([`provenance`]), computes what each read saw
+//! [`SiblingAnalysis`] is the entry: it matches reads with writes ([`provenance`]), computes what each read saw
 //! ([`causality`], [`happens_before`], [`clock_table`]), and lets each of the [`invariants`] compare that with the
 //! answers. What other objects need, too, is one folder up.
 //!
@@ -57,10 +57,10 @@
 //! contains `d` and `Covers_may(d)`, unless `d` must supersede a returned sibling. A reaped tombstone may be omitted
 //! even if an earlier read or another node showed it.
 
+mod analysis;
 mod causality;
 mod clock_table;
 mod dot_growth;
-mod examination;
 mod happens_before;
 mod informative;
 mod invariants;
@@ -81,4 +81,4 @@ mod write_set;
 pub use provenance::HistoryFault;
 pub use scarcity::Scarcity;
 
-pub(crate) use examination::Examination;
+pub(crate) use analysis::SiblingAnalysis;

@@ -1,6 +1,6 @@
 //! The strongest claims that a history of siblings supports, and the weakest that it refutes.
 //!
-//! One examination of the history checks every claim.
+//! One analysis of the history checks every claim.
 
 use serde_json::Value as Json;
 
@@ -8,7 +8,7 @@ use crate::{
     by_claim::ByClaim,
     claim::{Claim, Promise},
     history::{Action, History},
-    siblings::{examination::Examination, provenance::HistoryFault},
+    siblings::{analysis::SiblingAnalysis, provenance::HistoryFault},
     verdict::{Outcome, Verdict},
 };
 
@@ -31,11 +31,11 @@ pub fn strongest(history: &History) -> Result<Strongest, HistoryFault> {
     };
     let mut promises = Claim::OF_SIBLINGS.map(Promise::from).to_vec();
     promises.push(switched);
-    let examination = Examination::of(history, &promises)?;
-    let verdicts = Claim::OF_SIBLINGS.map(|claim| examination.verdict(claim.into()));
+    let analysis = SiblingAnalysis::of(history, &promises)?;
+    let verdicts = Claim::OF_SIBLINGS.map(|claim| analysis.verdict(claim.into()));
     Ok(Strongest {
         by_claim: ByClaim::new(verdicts.to_vec()),
-        replica_monotonic: examination.verdict(switched),
+        replica_monotonic: analysis.verdict(switched),
     })
 }
 

@@ -1,6 +1,6 @@
 //! The checkers and the brute force agree on small random histories, correct and corrupted.
 //!
-//! A seed draws one history; every claim is asked of it, all by one examination and each by itself.
+//! A seed draws one history; every claim is asked of it, all by one analysis and each by itself.
 //! Disagreements are told in the order of their seeds, whatever the number of threads.
 //!
 //! `SIBCHECK_HISTORIES` sets how many are tried, `SIBCHECK_FIRST_SEED` where to begin. A long run:

@@ -1,7 +1,7 @@
 //! Small scopes, completely: every history of a few operations by two clients through two nodes,
 //! with every outcome, every overlap and every answer, checked as the definitions say.
 //!
-//! Every claim is asked of each history by one examination, and one claim in turn by itself.
+//! Every claim is asked of each history by one analysis, and one claim in turn by itself.
 //!
 //! Of histories that differ in names only one is checked: the first operation has the first client,
 //! node and key. So it is with times: what completes between two invocations does so in the order

@@ -1,7 +1,7 @@
-//! An examination: the result of every invariant on a history, before any claim is checked.
+//! The analysis of a history: the result of every invariant, before any claim is checked.
 //!
 //! Invariants are tested once, key by key and independently of each other. The verdict on a promise
-//! selects the results that belong to it, so one examination can check several claims.
+//! selects the results that belong to it, so one analysis can check several claims.
 
 use crate::{
     claim::{Claim, Promise},
@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The results that are needed to check some promises.
-pub(crate) struct Examination {
+pub(crate) struct SiblingAnalysis {
     keys: Vec<KeyResults>,
     situations: Situations,
     semantics: Semantics,
@@ -50,7 +50,7 @@ struct KeyResults {
     has_exact_informative_read: bool,
 }
 
-impl Examination {
+impl SiblingAnalysis {
     /// Tests every invariant that any of `promises` includes.
     pub(crate) fn of(history: &History, promises: &[Promise]) -> Result<Self, HistoryFault> {
         let provenance = Provenance::of(history)?;
@@ -80,7 +80,7 @@ impl Examination {
         })
     }
 
-    /// The verdict on a promise, which must be one of those that the examination was made for.
+    /// The verdict on a promise, which must be one of those that the analysis was made for.
     pub(crate) fn verdict(&self, promise: Promise) -> Verdict {
         let claim = promise.claim;
         let mut exercised = Exercised::default();
