@@ -65,7 +65,7 @@ pub use object::Object;
 pub use object_model::ObjectModel;
 pub use sibcheck_base::{claim, invariant, names, outside, sorting};
 pub use siblings::situations::{Situation, Situations};
-pub use siblings::{HistoryFault, Scarcity, situations, strongest, strongest::strongest};
+pub use siblings::{HistoryError, Scarcity, situations, strongest, strongest::strongest};
 pub use verdict::{Invariant, Outcome, Verdict, Violation};
 
 use siblings::SiblingAnalysis;
@@ -75,7 +75,7 @@ use siblings::SiblingAnalysis;
 /// # Errors
 ///
 /// When the history contradicts itself, so that no verdict on the store would mean anything.
-pub fn judge(history: &History, promise: impl Into<Promise>) -> Result<Verdict, HistoryFault> {
+pub fn judge(history: &History, promise: impl Into<Promise>) -> Result<Verdict, HistoryError> {
     let promise = promise.into();
     Ok(SiblingAnalysis::of(history, &[promise])?.verdict(promise))
 }

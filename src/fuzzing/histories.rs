@@ -12,7 +12,7 @@ use sibcheck_checkers::{
     format::{AnyHistory, read_history},
     judge,
     registers::{
-        self, Budget, History, HistoryFault,
+        self, Budget, History, HistoryError,
         history::{Action, Clock, Interner, Operation, Status, ValueId},
     },
 };
@@ -194,7 +194,7 @@ fn check_registers(history: &History) {
             "{violation:?} is not proved of {history:?}"
         );
     }
-    let same = |how: &str, outcome: Result<Outcome, HistoryFault>| {
+    let same = |how: &str, outcome: Result<Outcome, HistoryError>| {
         // A search may run out of steps.
         let unknown = outcome == Ok(Outcome::Unknown) || verdict.outcome == Outcome::Unknown;
         assert!(

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::{
-    Action, Call, History, HistoryFault, Model, Verdict, Violation,
+    Action, Call, History, HistoryError, Model, Verdict, Violation,
     findings::{describe, final_prefix},
     sets,
 };
@@ -25,7 +25,7 @@ pub const RETURNED: &str = "reads that returned something";
 pub const ELSEWHERE: &str = "reads at another node than the last write before them";
 
 impl Object for Action {
-    type Fault = HistoryFault;
+    type Fault = HistoryError;
 
     const NAME: &'static str = "call";
 
@@ -69,7 +69,7 @@ impl Object for Action {
         Self::invariants(history)
     }
 
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryFault> {
+    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
         super::judge(history, promise)
     }
 

@@ -59,7 +59,7 @@ pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
 pub use finding::Finding;
 pub use history::{Action, Call, History, Model, Operation, Tables};
 pub use transactions::has_results;
-pub use validation::HistoryFault;
+pub use validation::HistoryError;
 
 use crate::{
     by_claim::ByClaim,
@@ -108,7 +108,7 @@ fn rules(model: Model) -> fn(&History, &mut TestResults) {
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryFault> {
+pub fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
     validation::check(history)?;
     let rules = rules(history.tables.model);
     let mut results = TestResults::new(promise);
@@ -150,7 +150,7 @@ fn by_key(history: &History) -> Vec<(History, Vec<OpId>)> {
 /// # Errors
 ///
 /// As [`judge`].
-pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryFault> {
+pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryError> {
     let claims = history.tables.model.claims().iter();
     let verdicts = claims.map(|claim| judge(history, (*claim).into()));
     Ok(ByClaim::new(verdicts.collect::<Result<_, _>>()?))

@@ -13,7 +13,7 @@ use crate::{
 /// A contradiction within a history, or an answer of the wrong kind. The store is not to blame for it, but whatever
 /// recorded or edited the history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum HistoryFault {
+pub enum HistoryError {
     /// An operation makes no sense.
     #[error("operation {op}: {what}")]
     Operation {
@@ -25,7 +25,7 @@ pub enum HistoryFault {
 }
 
 /// Checks every operation by itself.
-pub(crate) fn check(history: &History) -> Result<(), HistoryFault> {
+pub(crate) fn check(history: &History) -> Result<(), HistoryError> {
     const PIECE: usize = 10_000;
     let pieces: Vec<_> = history.operations.chunks(PIECE).collect();
     let wrong = map_each(history.operations.len(), pieces, |piece| {
@@ -38,7 +38,7 @@ pub(crate) fn check(history: &History) -> Result<(), HistoryFault> {
     let first = wrong.find_map(|(start, wrong)| wrong.map(|(at, what)| (start + at, what)));
     first.map_or(Ok(()), |(at, what)| {
         let op = OpId::new(at);
-        Err(HistoryFault::Operation { op, what })
+        Err(HistoryError::Operation { op, what })
     })
 }
 

@@ -10,18 +10,18 @@ use crate::{
     object::{Numbers, Object},
     relations::Link,
     shown,
-    siblings::{HistoryFault, Scarcity, situations::Situation},
+    siblings::{HistoryError, Scarcity, situations::Situation},
     verdict::{Invariant, Verdict, Violation},
 };
 
 impl Object for Action {
-    type Fault = HistoryFault;
+    type Fault = HistoryError;
 
     const NAME: &'static str = "siblings";
 
     const INVARIANTS: &'static [Invariant] = &Invariant::OF_SIBLINGS;
 
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryFault> {
+    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
         crate::judge(history, promise)
     }
 

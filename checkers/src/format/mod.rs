@@ -165,7 +165,7 @@ pub enum FormatError {
     },
     /// A transaction of a file of version 4 makes no sense.
     #[error("the history contradicts itself: {0}")]
-    Contradiction(#[from] crate::calls::validation::HistoryFault),
+    Contradiction(#[from] crate::calls::validation::HistoryError),
     /// There are fewer faults than the header says.
     #[error(
         "after line {line}: the header announces {announced} fault{} and the file holds {found}; it was cut off, or edited without the header: correct \"faults\"",

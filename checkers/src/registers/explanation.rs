@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 
 use super::{
     Budget,
-    history::{Action, History, HistoryFault, OpId, Operation, Status},
+    history::{Action, History, HistoryError, OpId, Operation, Status},
     verdict::{Figures, Finding, Verdict, Violation},
     weaker::promised,
 };
@@ -21,7 +21,7 @@ use crate::{
 };
 
 impl Object for Action {
-    type Fault = HistoryFault;
+    type Fault = HistoryError;
 
     const NAME: &'static str = "register";
 
@@ -52,7 +52,7 @@ impl Object for Action {
         promised(promise.claim)
     }
 
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryFault> {
+    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
         super::judge_claim(history, promise.claim, Budget::default())
     }
 

@@ -100,7 +100,7 @@ impl Operation {
 /// A contradiction within a history. The store is not to blame for it, but whatever recorded or
 /// edited the history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum HistoryFault {
+pub enum HistoryError {
     /// More operations than can be numbered.
     #[error(
         "the history has {operations} operations, and there can be {} at most; split it by key",
@@ -183,15 +183,15 @@ impl History {
     ///
     /// When an index refers to nothing, an operation completed before it was invoked, or an answer
     /// is missing.
-    pub fn validate(&self) -> Result<(), HistoryFault> {
+    pub fn validate(&self) -> Result<(), HistoryError> {
         let names = self.operations.len();
         if names > OpId::MOST {
-            return Err(HistoryFault::TooLong { operations: names });
+            return Err(HistoryError::TooLong { operations: names });
         }
         if self.tables.initial as usize >= self.tables.values.len() {
             let index = self.tables.initial;
             let names = self.tables.values.len();
-            return Err(HistoryFault::NoInitial { index, names });
+            return Err(HistoryError::NoInitial { index, names });
         }
         for (op, operation) in self.numbered() {
             self.validate_operation(op, operation)?;
@@ -203,15 +203,15 @@ impl History {
             operation.is_some_and(|operation| matches!(operation.action, Action::Read(_)))
         };
         let wrong = marked.find(|op| !reads(op));
-        wrong.map_or(Ok(()), |op| Err(HistoryFault::NoRead { op: *op }))
+        wrong.map_or(Ok(()), |op| Err(HistoryError::NoRead { op: *op }))
     }
 
-    fn validate_operation(&self, op: OpId, operation: &Operation) -> Result<(), HistoryFault> {
+    fn validate_operation(&self, op: OpId, operation: &Operation) -> Result<(), HistoryError> {
         let within = |what, index: u32, names: usize| {
             if (index as usize) < names {
                 return Ok(());
             }
-            Err(HistoryFault::NoSuch {
+            Err(HistoryError::NoSuch {
                 op,
                 what,
                 index,
@@ -226,7 +226,7 @@ impl History {
         let value = |index| within("value", index, self.tables.values.len());
         match operation.action {
             Action::Read(None) if operation.status == Status::Ok => {
-                return Err(HistoryFault::NoAnswer { op });
+                return Err(HistoryError::NoAnswer { op });
             }
             Action::Read(None) => {}
             Action::Read(Some(returned)) => value(returned)?,
@@ -239,24 +239,24 @@ impl History {
                 value(expected)?;
                 value(new)?;
                 if !swapped && operation.status != Status::Ok {
-                    return Err(HistoryFault::RefusedUnanswered { op });
+                    return Err(HistoryError::RefusedUnanswered { op });
                 }
             }
             Action::Append(added) => {
                 value(added)?;
                 if !self.tables.values[added as usize].is_string() {
-                    return Err(HistoryFault::AppendsNoString { op });
+                    return Err(HistoryError::AppendsNoString { op });
                 }
             }
         }
         if operation.completed.unwrap_or(operation.invoked) == Time::MAX {
-            return Err(HistoryFault::EndOfTime { op });
+            return Err(HistoryError::EndOfTime { op });
         }
         match operation.completed {
             Some(completed) if completed < operation.invoked => {
-                Err(HistoryFault::CompletedTooEarly { op })
+                Err(HistoryError::CompletedTooEarly { op })
             }
-            None if operation.status == Status::Ok => Err(HistoryFault::NeverCompleted { op }),
+            None if operation.status == Status::Ok => Err(HistoryError::NeverCompleted { op }),
             _ => Ok(()),
         }
     }

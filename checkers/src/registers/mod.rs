@@ -53,7 +53,7 @@ mod zones;
 use std::collections::BTreeMap;
 
 pub use crate::linearize::Budget;
-pub use history::{History, HistoryFault};
+pub use history::{History, HistoryError};
 pub use longest_order::LongestOrder;
 pub use verdict::{Verdict, Violation};
 
@@ -89,7 +89,7 @@ pub const CLAIMS: [Claim; 6] = [
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge(history: &History, budget: Budget) -> Result<Verdict, HistoryFault> {
+pub fn judge(history: &History, budget: Budget) -> Result<Verdict, HistoryError> {
     check_each_key(check_key, history, budget)
 }
 
@@ -102,7 +102,7 @@ pub fn judge_claim(
     history: &History,
     claim: Claim,
     budget: Budget,
-) -> Result<Verdict, HistoryFault> {
+) -> Result<Verdict, HistoryError> {
     if claim == Claim::Linearizable {
         return judge(history, budget);
     }
@@ -118,7 +118,7 @@ pub fn judge_claim(
 pub fn judge_all_claims(
     history: &History,
     budget: Budget,
-) -> Result<ByClaim<Action>, HistoryFault> {
+) -> Result<ByClaim<Action>, HistoryError> {
     let linearizable = judge(history, budget)?;
     let mut verdicts = weaker_verdicts(history);
     verdicts.push(linearizable);
@@ -153,7 +153,7 @@ fn weaker_verdict(history: &History, examined: &WeakerChecks<'_>, claim: Claim) 
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge_by_search(history: &History, budget: Budget) -> Result<Verdict, HistoryFault> {
+pub fn judge_by_search(history: &History, budget: Budget) -> Result<Verdict, HistoryError> {
     let search = |history: &History, key: u32, ops: &[RelevantOperation], budget: Budget| {
         let mut of_key = KeyVerdict::of(ops);
         of_key.search(history, key, ops, budget);
@@ -166,7 +166,7 @@ fn check_each_key(
     one: impl Fn(&History, u32, &[RelevantOperation], Budget) -> KeyVerdict + Sync,
     history: &History,
     budget: Budget,
-) -> Result<Verdict, HistoryFault> {
+) -> Result<Verdict, HistoryError> {
     history.validate()?;
     let keys = ByKey::of(history);
     // A search goes through the operations again and again, so it pays to divide even a few hundred.

@@ -14,7 +14,7 @@ use crate::{
         happens_before::Causes,
         informative::{self, follows_two_writes},
         invariants::{self, CheckInput, LocalResults},
-        provenance::{HistoryFault, OpKind, Provenance},
+        provenance::{HistoryError, OpKind, Provenance},
         report_order,
         semantics::Semantics,
         situations::{Situation, Situations},
@@ -52,7 +52,7 @@ struct KeyResults {
 
 impl SiblingAnalysis {
     /// Tests every invariant that any of `promises` includes.
-    pub(crate) fn of(history: &History, promises: &[Promise]) -> Result<Self, HistoryFault> {
+    pub(crate) fn of(history: &History, promises: &[Promise]) -> Result<Self, HistoryError> {
         let provenance = Provenance::of(history)?;
         let over_all_keys = |promise: &Promise| promise.includes(Invariant::Causality);
         let over_all_keys = promises.iter().any(over_all_keys);

@@ -78,7 +78,7 @@ pub mod strongest;
 mod write_chains;
 mod write_set;
 
-pub use provenance::HistoryFault;
+pub use provenance::HistoryError;
 pub use scarcity::Scarcity;
 
 pub(crate) use analysis::SiblingAnalysis;

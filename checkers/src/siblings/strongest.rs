@@ -8,7 +8,7 @@ use crate::{
     by_claim::ByClaim,
     claim::{Claim, Promise},
     history::{Action, History},
-    siblings::{analysis::SiblingAnalysis, provenance::HistoryFault},
+    siblings::{analysis::SiblingAnalysis, provenance::HistoryError},
     verdict::{Outcome, Verdict},
 };
 
@@ -24,7 +24,7 @@ pub struct Strongest {
 /// # Errors
 ///
 /// When the history contradicts itself, so that no verdict on the store would mean anything.
-pub fn strongest(history: &History) -> Result<Strongest, HistoryFault> {
+pub fn strongest(history: &History) -> Result<Strongest, HistoryError> {
     let switched = Promise {
         claim: Claim::Eventual,
         replica_monotonic: true,

@@ -16,7 +16,7 @@ use crate::{
     calls::{
         history::{History as Calls, items},
         transactions::{key_name, returned},
-        validation::{HistoryFault, check},
+        validation::{HistoryError, check},
     },
     claim::Claim,
     history::Status,
@@ -31,7 +31,7 @@ fn text(value: &Json) -> String {
 }
 
 /// The transactions of these calls.
-pub(crate) fn read(source: &Calls) -> Result<History, HistoryFault> {
+pub(crate) fn read(source: &Calls) -> Result<History, HistoryError> {
     check(source)?;
     let operations = source.operations.iter();
     let steps = operations.flat_map(|operation| items(&operation.action.asked));

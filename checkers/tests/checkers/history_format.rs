@@ -4,7 +4,7 @@ use std::io::BufReader;
 
 use proptest::prelude::*;
 use sibcheck_checkers::{
-    Claim, HistoryFault, Invariant, ObjectModel, Outcome,
+    Claim, HistoryError, Invariant, ObjectModel, Outcome,
     format::{FormatError, read_history, read_what_is_readable, write_history},
     history::{
         Action, AffectedMessage, Expectation, Fault, FaultKind, History, OpId, Party, Version,
@@ -397,19 +397,19 @@ fn histories_that_contradict_themselves_are_refused() {
     let error_of = |text: &str| judge(&history(text), Claim::Eventual).unwrap_err();
     assert_eq!(
         error_of("c1@n1 [5..6] read\nc1@n1 [4..6] read"),
-        HistoryFault::NotSorted { op: OpId(1) }
+        HistoryError::NotSorted { op: OpId(1) }
     );
     assert_eq!(
         error_of("c1@n1 [5..4] read"),
-        HistoryFault::CompletedTooEarly { op: OpId(0) }
+        HistoryError::CompletedTooEarly { op: OpId(0) }
     );
     assert_eq!(
         error_of("c1@n1 [5..] read"),
-        HistoryFault::NeverCompleted { op: OpId(0) }
+        HistoryError::NeverCompleted { op: OpId(0) }
     );
     assert_eq!(
         error_of("c1@n1 tag=1 write a\nc1@n1 tag=1 write b"),
-        HistoryFault::TagUsedTwice {
+        HistoryError::TagUsedTwice {
             op: OpId(1),
             first: OpId(0),
             tag: 1
@@ -417,7 +417,7 @@ fn histories_that_contradict_themselves_are_refused() {
     );
     assert_eq!(
         error_of("c1@n1 tag=900000 write a\nc1@n1 tag=900000 write b"),
-        HistoryFault::TagUsedTwice {
+        HistoryError::TagUsedTwice {
             op: OpId(1),
             first: OpId(0),
             tag: 900_000
@@ -425,42 +425,42 @@ fn histories_that_contradict_themselves_are_refused() {
     );
     assert_eq!(
         error_of("c1@n1 write a\nc1@n1 write a"),
-        HistoryFault::ValueUsedTwice {
+        HistoryError::ValueUsedTwice {
             op: OpId(1),
             first: OpId(0)
         }
     );
     assert_eq!(
         error_of("c1@n1 write a after 0"),
-        HistoryFault::SourceNotEarlier {
+        HistoryError::SourceNotEarlier {
             op: OpId(0),
             source_op: OpId(0)
         }
     );
     assert_eq!(
         error_of("c1@n1 key=y read\nc1@n1 write a after 0"),
-        HistoryFault::SourceOfOtherKey {
+        HistoryError::SourceOfOtherKey {
             op: OpId(1),
             source_op: OpId(0)
         }
     );
     assert_eq!(
         error_of("c1@n1 read fail\nc1@n1 write a after 0"),
-        HistoryFault::SourceWithoutAnswer {
+        HistoryError::SourceWithoutAnswer {
             op: OpId(1),
             source_op: OpId(0)
         }
     );
     assert_eq!(
         error_of("c1@n1 [0..9] read\nc1@n1 [5..9] write a after 0"),
-        HistoryFault::SourceTooLate {
+        HistoryError::SourceTooLate {
             op: OpId(1),
             source_op: OpId(0)
         }
     );
     let mut nameless = history("c1@n1 read");
     nameless.operations[0].node = 3;
-    let expected = HistoryFault::NoSuchName {
+    let expected = HistoryError::NoSuchName {
         op: OpId(0),
         what: "node",
         index: 3,

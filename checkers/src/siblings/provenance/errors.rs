@@ -5,7 +5,7 @@ use crate::history::{History, OpId, Operation, Status, TimeNs};
 /// A contradiction within a history. The store is not to blame for it, but whatever recorded or
 /// edited the history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum HistoryFault {
+pub enum HistoryError {
     /// More operations than can be numbered.
     #[error(
         "the history has {operations} operations, and there can be {} at most; split it by key",
@@ -115,9 +115,9 @@ pub(super) fn validate(
     op: OpId,
     operation: &Operation,
     now: TimeNs,
-) -> Result<(), HistoryFault> {
+) -> Result<(), HistoryError> {
     if operation.invoked < now {
-        return Err(HistoryFault::NotSorted { op });
+        return Err(HistoryError::NotSorted { op });
     }
     let are_named = (operation.client as usize) < history.clients.len()
         && (operation.node as usize) < history.nodes.len()
@@ -127,15 +127,15 @@ pub(super) fn validate(
     }
     match (operation.completed, operation.status) {
         (Some(completed), _) if completed < operation.invoked => {
-            return Err(HistoryFault::CompletedTooEarly { op });
+            return Err(HistoryError::CompletedTooEarly { op });
         }
-        (None, Status::Ok | Status::Fail) => return Err(HistoryFault::NeverCompleted { op }),
+        (None, Status::Ok | Status::Fail) => return Err(HistoryError::NeverCompleted { op }),
         _ => {}
     }
     Ok(())
 }
 
-fn no_such_name(history: &History, op: OpId, operation: &Operation) -> HistoryFault {
+fn no_such_name(history: &History, op: OpId, operation: &Operation) -> HistoryError {
     let indexed = [
         ("client", operation.client, history.clients.len()),
         ("node", operation.node, history.nodes.len()),
@@ -145,7 +145,7 @@ fn no_such_name(history: &History, op: OpId, operation: &Operation) -> HistoryFa
         .into_iter()
         .find(|(_, index, names)| *index as usize >= *names);
     let (what, index, names) = unnamed.unwrap_or(indexed[0]);
-    HistoryFault::NoSuchName {
+    HistoryError::NoSuchName {
         op,
         what,
         index,
@@ -158,19 +158,19 @@ pub(super) fn validate_source(
     op: OpId,
     write: &Operation,
     source_op: OpId,
-) -> Result<(), HistoryFault> {
+) -> Result<(), HistoryError> {
     if source_op >= op {
-        return Err(HistoryFault::SourceNotEarlier { op, source_op });
+        return Err(HistoryError::SourceNotEarlier { op, source_op });
     }
     let source = &history.operations[source_op.at()];
     if source.key != write.key {
-        return Err(HistoryFault::SourceOfOtherKey { op, source_op });
+        return Err(HistoryError::SourceOfOtherKey { op, source_op });
     }
     if source.status != Status::Ok {
-        return Err(HistoryFault::SourceWithoutAnswer { op, source_op });
+        return Err(HistoryError::SourceWithoutAnswer { op, source_op });
     }
     if source.completed > Some(write.invoked) {
-        return Err(HistoryFault::SourceTooLate { op, source_op });
+        return Err(HistoryError::SourceTooLate { op, source_op });
     }
     Ok(())
 }

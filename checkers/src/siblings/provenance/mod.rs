@@ -14,7 +14,7 @@ use crate::{
     verdict::ThinAir,
 };
 
-pub use errors::HistoryFault;
+pub use errors::HistoryError;
 use errors::validate;
 use passes::Passes;
 pub(crate) use values::{hash_of, same_value};
@@ -200,10 +200,10 @@ struct LastOfClient {
 }
 
 impl<'h> Provenance<'h> {
-    pub(crate) fn of(history: &'h History) -> Result<Self, HistoryFault> {
+    pub(crate) fn of(history: &'h History) -> Result<Self, HistoryError> {
         if history.operations.len() > OpId::MOST {
             let operations = history.operations.len();
-            return Err(HistoryFault::TooLong { operations });
+            return Err(HistoryError::TooLong { operations });
         }
         let mut provenance = Self::empty(history);
         provenance.sort_by_key()?;
@@ -248,7 +248,7 @@ impl<'h> Provenance<'h> {
     }
 
     /// Finds the place of each key's operations.
-    fn sort_by_key(&mut self) -> Result<(), HistoryFault> {
+    fn sort_by_key(&mut self) -> Result<(), HistoryError> {
         let history = self.history;
         let mut now = 0;
         for (id, op) in history.numbered() {

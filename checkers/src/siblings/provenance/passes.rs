@@ -1,7 +1,7 @@
 //! The passes through a history that match reads to the writes that they returned.
 
 use super::{
-    HistoryFault, LinkRange, OpRecord, OpSet, Provenance, ValueOrigin, errors::validate_source,
+    HistoryError, LinkRange, OpRecord, OpSet, Provenance, ValueOrigin, errors::validate_source,
     number, values::WriteIndex,
 };
 use crate::{
@@ -28,7 +28,7 @@ impl<'h> Passes<'h> {
     /// Also returns the writes that left a trace.
     pub(super) fn over(
         provenance: Provenance<'h>,
-    ) -> Result<(Provenance<'h>, OpSet), HistoryFault> {
+    ) -> Result<(Provenance<'h>, OpSet), HistoryError> {
         let history = provenance.history;
         let mut passes = Self {
             index: WriteIndex::of(history),
@@ -44,7 +44,7 @@ impl<'h> Passes<'h> {
     }
 
     /// Advances the first pass over all operations invoked up to `time`.
-    fn note_until(&mut self, time: TimeNs) -> Result<(), HistoryFault> {
+    fn note_until(&mut self, time: TimeNs) -> Result<(), HistoryError> {
         let history = self.provenance.history;
         while let Some(op) = history.operations.get(self.noted)
             && op.invoked <= time
@@ -66,7 +66,7 @@ impl<'h> Passes<'h> {
     }
 
     /// Stores the record of an operation among those of its key, and processes its answer.
-    fn take_up(&mut self, id: OpId, op: &'h Operation) -> Result<(), HistoryFault> {
+    fn take_up(&mut self, id: OpId, op: &'h Operation) -> Result<(), HistoryError> {
         self.note_until(op.completed.unwrap_or(op.invoked))?;
         let (linked, only) = match &op.action {
             Action::Write(write) => self.take_up_write(id, op, write),
@@ -108,7 +108,7 @@ impl<'h> Passes<'h> {
         id: OpId,
         op: &'h Operation,
         read: &'h Read,
-    ) -> Result<(LinkRange, Option<OpId>), HistoryFault> {
+    ) -> Result<(LinkRange, Option<OpId>), HistoryError> {
         if read.last {
             self.provenance.final_reads_from.get_or_insert(op.invoked);
         }

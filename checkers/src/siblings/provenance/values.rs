@@ -6,7 +6,7 @@ use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
 use serde_json::Value as Json;
 
-use super::{HistoryFault, ValueOrigin};
+use super::{HistoryError, ValueOrigin};
 use crate::{
     history::{Action, Content, Data, History, OpId, Operation, Sibling, Status, Write},
     index::Index,
@@ -137,16 +137,16 @@ impl<'h> WriteIndex<'h> {
         op: OpId,
         operation: &Operation,
         write: &Write,
-    ) -> Result<(), HistoryFault> {
+    ) -> Result<(), HistoryError> {
         if let Some(tag) = write.value.tag {
             let first = self.take_tag(tag, op, operation, write);
             first.map_or(Ok(()), |first| {
-                Err(HistoryFault::TagUsedTwice { op, first, tag })
+                Err(HistoryError::TagUsedTwice { op, first, tag })
             })
         } else if is_identified_by_value(write, self.shows_tombstones) {
             let first = self.take_value(op, operation, write);
             first.map_or(Ok(()), |first| {
-                Err(HistoryFault::ValueUsedTwice { op, first })
+                Err(HistoryError::ValueUsedTwice { op, first })
             })
         } else {
             Ok(())
@@ -445,7 +445,7 @@ mod tests {
     use crate::{
         format::read_history,
         history::{History, OpId},
-        siblings::provenance::{HistoryFault, Provenance, ValueOrigin},
+        siblings::provenance::{HistoryError, Provenance, ValueOrigin},
         verdict::ThinAir,
     };
 
@@ -526,7 +526,7 @@ mod tests {
             let again = || write(1, None);
             assert_eq!(
                 error_of(&[again(), write(between, None), again()]),
-                HistoryFault::ValueUsedTwice {
+                HistoryError::ValueUsedTwice {
                     op: OpId(2),
                     first: OpId(0)
                 }
@@ -536,7 +536,7 @@ mod tests {
             let again = |value: &str| write(value, Some(1));
             assert_eq!(
                 error_of(&[again("a"), write("c", Some(between)), again("b")]),
-                HistoryFault::TagUsedTwice {
+                HistoryError::TagUsedTwice {
                     op: OpId(2),
                     first: OpId(0),
                     tag: 1

@@ -7,7 +7,7 @@
 use serde_json::Value as Json;
 
 use sibcheck_checkers::registers::{
-    history::{Action, History, HistoryFault, OpId, Operation, Status},
+    history::{Action, History, HistoryError, OpId, Operation, Status},
     verdict::{Start, Violation},
 };
 
@@ -16,7 +16,7 @@ use sibcheck_checkers::registers::{
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn linearizable(history: &History) -> Result<bool, HistoryFault> {
+pub fn linearizable(history: &History) -> Result<bool, HistoryError> {
     history.validate()?;
     let mut keys = (0..).take(history.keys.len());
     Ok(keys.all(|key| {
