@@ -206,11 +206,11 @@ pub fn path(path: &Path) -> Outside<std::path::Display<'_>> {
 
 /// The message of a JSON error, safe to print, without the position at its end. It may quote the
 /// text.
-pub fn said(error: &serde_json::Error) -> String {
-    let said = error.to_string();
-    let what = said
+pub fn json_error_message(error: &serde_json::Error) -> String {
+    let message = error.to_string();
+    let what = message
         .rsplit_once(" at line ")
-        .map_or(&*said, |(what, _)| what);
+        .map_or(&*message, |(what, _)| what);
     Outside(what).to_string()
 }
 

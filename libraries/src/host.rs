@@ -83,7 +83,7 @@ impl Host {
             .map_err(|error| protocol_error(&error.to_string()))?;
         let read = |declared| {
             serde_json::from_value::<Contract>(Json::Object(declared))
-                .map_err(|error| outside::said(&error))
+                .map_err(|error| outside::json_error_message(&error))
         };
         if !declared.contains_key("model") {
             return Err(LibraryError::Adapter("it has no model; add model = \"clock\", or process-clock, siblings, counter, set, map, list, text or opaque".to_owned()));

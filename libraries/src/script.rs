@@ -245,7 +245,7 @@ impl Script {
                 "line {}, column {}: {}",
                 error.line(),
                 error.column(),
-                outside::said(&error)
+                outside::json_error_message(&error)
             ))
         };
         if serde_json::from_str::<VersionField>(text)

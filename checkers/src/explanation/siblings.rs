@@ -74,7 +74,7 @@ impl Object for Action {
     }
 
     fn why_nothing_was_tested(history: &History) -> &'static str {
-        Scarcity::of(history).told()
+        Scarcity::of(history).description()
     }
 
     fn situations(_history: &History, verdict: &Verdict) -> Vec<(&'static str, u64)> {

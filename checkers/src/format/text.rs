@@ -183,7 +183,7 @@ impl Line<'_> {
         FormatError::Malformed {
             line: self.number,
             column: error.column(),
-            problem: outside::said(error),
+            problem: outside::json_error_message(error),
             remedy,
         }
     }

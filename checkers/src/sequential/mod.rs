@@ -241,7 +241,7 @@ where
     let calls = history.operations.iter().map(|operation| {
         let call = (operation.status != Status::Fail).then(|| decode(&operation.action));
         call.transpose()
-            .map_err(|error| ModelError::new(operation, crate::outside::said(&error)))
+            .map_err(|error| ModelError::new(operation, crate::outside::json_error_message(&error)))
     });
     let calls: Vec<_> = calls.collect::<Result<_, _>>()?;
     check_calls(history, &calls, model, budget)

@@ -46,7 +46,7 @@ impl Scarcity {
     }
 
     /// The explanation as part of a sentence.
-    pub const fn told(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
             Self::NoWrite => "nothing was written, so nothing could be lost",
             Self::EveryWriteRefused => "every write was refused, so nothing could be lost",

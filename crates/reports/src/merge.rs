@@ -36,7 +36,7 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<MergeResult, String> {
         let part = report.get_mut("part").map(Json::take);
         let part = part.ok_or("it has no \"part\"".to_owned());
         let part = part.and_then(|part| {
-            serde_json::from_value(part).map_err(|error| outside::said(&error))
+            serde_json::from_value(part).map_err(|error| outside::json_error_message(&error))
         });
         match part {
             Ok(_) if report["interrupted"] == true => Err(format!(

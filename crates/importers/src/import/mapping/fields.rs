@@ -239,7 +239,13 @@ impl Fields {
     /// A field that must have a certain form, unless it is null or missing.
     #[inline]
     pub(crate) fn typed<T: DeserializeOwned>(&self, column: Column) -> Result<Option<T>, String> {
-        let wrong = |error| format!("{:?}: {}", column.name(), outside::said(&error));
+        let wrong = |error| {
+            format!(
+                "{:?}: {}",
+                column.name(),
+                outside::json_error_message(&error)
+            )
+        };
         let typed = self
             .given(column)
             .map(|value| serde_json::from_str(value.0));

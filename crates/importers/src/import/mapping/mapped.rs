@@ -125,8 +125,12 @@ impl Sink<'_> {
 
     /// Adds one output to the batch, or says what is wrong with it.
     fn add(&mut self, output: Raw<'_>) -> Result<(), String> {
-        serde_json::from_str::<IgnoredAny>(output.0)
-            .map_err(|error| format!("the output is not JSON: {}", outside::said(&error)))?;
+        serde_json::from_str::<IgnoredAny>(output.0).map_err(|error| {
+            format!(
+                "the output is not JSON: {}",
+                outside::json_error_message(&error)
+            )
+        })?;
         if !output.is_object() {
             return Err("expected an object for each event or record; `.[]` takes them out of a list, and `empty` skips an input".to_owned());
         } else if self.has_value.is_empty()

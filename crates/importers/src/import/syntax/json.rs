@@ -72,7 +72,7 @@ fn scan_object(batch: &mut Batch, object: &[u8], fields: &mut Fields) {
     };
     if let Err(error) = fields.read_json(object) {
         let line = line + (error.line() as u64).saturating_sub(1);
-        return batch.fault(malformed(line, outside::said(&error)));
+        return batch.fault(malformed(line, outside::json_error_message(&error)));
     }
     let in_value = |value: Raw<'_>| long_integer(value.0.as_bytes());
     let long = long_integer(object.as_bytes()).and_then(|_| fields.values().find_map(in_value));

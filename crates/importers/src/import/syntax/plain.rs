@@ -82,7 +82,7 @@ pub(crate) fn header(object: &str) -> Option<Result<HeaderLine, String>> {
             Outside(version)
         )));
     }
-    Some(serde_json::from_value(probe).map_err(|error| outside::said(&error)))
+    Some(serde_json::from_value(probe).map_err(|error| outside::json_error_message(&error)))
 }
 
 /// Writes a history of registers in the plain form, in the order of its times.

@@ -199,7 +199,10 @@ fn split_json(
     match values.next() {
         Some(Ok(_)) => {}
         Some(Err(error)) if is_last || !error.is_eof() => {
-            return Err(fault(line + error.line() as u64 - 1, outside::said(&error)));
+            return Err(fault(
+                line + error.line() as u64 - 1,
+                outside::json_error_message(&error),
+            ));
         }
         _ => return Ok(None),
     }

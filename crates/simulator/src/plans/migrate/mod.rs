@@ -243,7 +243,7 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, PlanError> {
     serde_json::from_str(text).map_err(|error| PlanError::Syntax {
         line: error.line(),
         column: error.column(),
-        what: outside::said(&error),
+        what: outside::json_error_message(&error),
     })
 }
 
