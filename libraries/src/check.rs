@@ -14,11 +14,11 @@ use sibcheck_engine::{
 
 use crate::{
     compiled::{LibraryError, Machine},
-    finding::{Finding, Replay, replay},
+    finding::{Replay, ScriptFinding, replay},
     native::Library,
     script::Script,
-    search::{Search, Statistics, check_bytes},
-    target::{Frontend, Scripts, Verdict},
+    search::{SeedSearch, Statistics, check_bytes},
+    target::{Frontend, LibraryVerdict, Scripts},
 };
 
 /// Why a library did not pass. Its text is meant for people; [`fmt::Debug`] gives the same, so that `unwrap()` shows it.
@@ -26,7 +26,7 @@ use crate::{
 #[error("{text}")]
 pub struct LibraryProblem {
     text: String,
-    finding: Option<Box<Finding>>,
+    finding: Option<Box<ScriptFinding>>,
     seed: Option<u64>,
 }
 
@@ -49,7 +49,7 @@ impl LibraryProblem {
         Self::new(format!("sibcheck cannot say whether this holds: {why}"))
     }
 
-    fn of(finding: Finding) -> Self {
+    fn of(finding: ScriptFinding) -> Self {
         Self {
             text: format!("{}\n{finding}", finding.headline())
                 .trim_end()
@@ -70,7 +70,7 @@ impl LibraryProblem {
     }
 
     #[doc(hidden)]
-    pub fn finding(&self) -> Option<&Finding> {
+    pub fn finding(&self) -> Option<&ScriptFinding> {
         self.finding.as_deref()
     }
 }
@@ -91,9 +91,9 @@ impl LibraryCheck {
     pub fn new(library: Library) -> Self {
         Self {
             library,
-            runs: Search::DEFAULT_SCRIPTS,
+            runs: SeedSearch::DEFAULT_SCRIPTS,
             seed: 1,
-            shrink_for: Finding::SHRINK_TIME,
+            shrink_for: ScriptFinding::SHRINK_TIME,
             folders: Folders::default(),
         }
     }
@@ -138,7 +138,7 @@ impl LibraryCheck {
             .unwrap_or(self.seed);
         let not_checked = self.library.contract().not_checked().join(", ");
         let (search, rule) = (
-            Search::new(seed, 0..runs),
+            SeedSearch::new(seed, 0..runs),
             StopRule::until_finding(Interrupt::default()),
         );
         let mut scripts = Scripts::new(
@@ -172,8 +172,8 @@ impl LibraryCheck {
         if !not_checked.is_empty() {
             eprintln!("not checked, since the contract leaves it out: {not_checked}");
         }
-        match Verdict::of(&statistics, false, []) {
-            Verdict::Inconclusive(why) => Err(LibraryProblem::unknown(why)),
+        match LibraryVerdict::of(&statistics, false, []) {
+            LibraryVerdict::Inconclusive(why) => Err(LibraryProblem::unknown(why)),
             _ => Ok(statistics),
         }
     }
@@ -236,7 +236,7 @@ impl Frontend<Library> for Test<'_> {
 
     fn finding(
         &self,
-        finding: Finding,
+        finding: ScriptFinding,
         kept: Option<&Path>,
         library: &mut Library,
     ) -> LibraryProblem {

@@ -69,7 +69,7 @@ pub(crate) enum ResultUse {
 
 /// A call of an adapter's function.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Call<'c> {
+pub struct AdapterCall<'c> {
     pub(crate) function: &'c str,
     pub(crate) target: ResultUse,
     pub(crate) arguments: Vec<Argument>,
@@ -77,7 +77,7 @@ pub struct Call<'c> {
     pub(crate) step: usize,
 }
 
-impl<'c> Call<'c> {
+impl<'c> AdapterCall<'c> {
     /// A call that belongs to no script.
     pub(crate) fn new(function: &'c str, target: ResultUse, arguments: &[Argument]) -> Self {
         Self {
@@ -108,7 +108,7 @@ impl<'c> Call<'c> {
     }
 }
 
-impl Serialize for Call<'_> {
+impl Serialize for AdapterCall<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut call = serializer.serialize_seq(Some(3))?;
         call.serialize_element(self.function)?;
@@ -123,7 +123,7 @@ impl Serialize for Call<'_> {
 
 /// A step as a report shows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Event {
+pub struct ReportedStep {
     /// The position of its replica.
     pub replica: usize,
     /// What happened.
@@ -137,7 +137,7 @@ pub struct Event {
 /// The calls of a script, with an assertion for each reported result.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CompiledScript<'c> {
-    pub(crate) calls: Vec<Call<'c>>,
+    pub(crate) calls: Vec<AdapterCall<'c>>,
     /// Each with the position of its call.
     pub(crate) assertions: Vec<(usize, Assertion)>,
     /// The seed of its script.
@@ -240,7 +240,7 @@ pub trait Machine {
     /// When the adapter is at fault, and not its library.
     fn execute(
         &mut self,
-        calls: &[Call<'_>],
+        calls: &[AdapterCall<'_>],
         expects_hang: bool,
     ) -> Result<Execution, LibraryError>;
 

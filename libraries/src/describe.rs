@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 
 use crate::{
-    compiled::{Argument, Call, CompiledScript, Event, ResultUse},
+    compiled::{AdapterCall, Argument, CompiledScript, ReportedStep, ResultUse},
     contract::{MAX_REPLICAS, Model},
     models::{TEMPORARY, live_of, name, output_of, shared_of},
     script::{Action, Context, Script},
@@ -55,7 +55,11 @@ pub(crate) fn variable_name(variable: usize, model: Model) -> String {
 }
 
 /// A call as source code, given how values are written.
-pub(crate) fn source(call: &Call<'_>, model: Model, literal: &dyn Fn(&Json) -> String) -> String {
+pub(crate) fn source(
+    call: &AdapterCall<'_>,
+    model: Model,
+    literal: &dyn Fn(&Json) -> String,
+) -> String {
     let arguments: Vec<_> = call
         .arguments
         .iter()
@@ -85,7 +89,7 @@ pub(crate) fn argument_source(
                 .iter()
                 .map(|(function, arguments)| {
                     source(
-                        &Call::new(function, ResultUse::Discard, arguments),
+                        &AdapterCall::new(function, ResultUse::Discard, arguments),
                         model,
                         literal,
                     )
@@ -129,7 +133,7 @@ fn contexts(compiled: &CompiledScript<'_>, at: usize, source: usize) -> String {
 }
 
 /// Describes a step.
-pub(crate) fn event(script: &Script, at: usize, compiled: &CompiledScript<'_>) -> Event {
+pub(crate) fn event(script: &Script, at: usize, compiled: &CompiledScript<'_>) -> ReportedStep {
     let step = &script.steps[at];
     let model = script.model;
     let of_key = if model == Model::Siblings {
@@ -210,7 +214,7 @@ pub(crate) fn event(script: &Script, at: usize, compiled: &CompiledScript<'_>) -
         Action::Merge(peer) | Action::Diff(peer) | Action::Settle(peer) => Some((peer, at)),
         _ => None,
     };
-    Event {
+    ReportedStep {
         replica: step.replica,
         text,
         source,

@@ -3,10 +3,10 @@
 use serde_json::Value as Json;
 
 use crate::{
-    compiled::{Argument, Call, CompiledScript, Machine, ResultUse},
+    compiled::{AdapterCall, Argument, CompiledScript, Machine, ResultUse},
     contract::{Contract, MAX_REPLICAS, Model, SHOW},
     describe::{has_output, shortened},
-    finding::{Finding, ScriptRun},
+    finding::{ScriptFinding, ScriptRun},
     generate::{DEFAULT_RUNS, Size, generate, seeded},
     misuse::order_function,
     models::{REFLEXIVITY, compile, name, output_of},
@@ -23,7 +23,7 @@ const OPTION_FACTOR: u64 = 5;
 /// The most steps of a script whose objects are printed.
 const MAX_DISPLAYED_STEPS: usize = 100;
 
-impl Finding {
+impl ScriptFinding {
     /// Shrinks it, replays it in a new process, and explains it.
     #[must_use]
     pub fn shrunk(self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
@@ -180,7 +180,7 @@ impl Finding {
                 0
             };
             for step in (first..=now).filter(|step| is_displayed(*step)) {
-                calls.push(Call {
+                calls.push(AdapterCall {
                     function: SHOW,
                     target: ResultUse::Report,
                     arguments: vec![Argument::Variable(output_of(step))],
@@ -248,7 +248,7 @@ fn merge_ticks(machine: &mut dyn Machine) -> bool {
     let Some(order) = order_function(machine.contract()) else {
         return false;
     };
-    let call = Call::new;
+    let call = AdapterCall::new;
     let [empty, clock, merged] = [0, 1, 2].map(Argument::Variable);
     let calls = [
         call("new", ResultUse::Store(0), &[]),

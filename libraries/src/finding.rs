@@ -10,7 +10,8 @@ use sibcheck_engine::{FailureClass, Identity};
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
     compiled::{
-        Argument, Call, CompiledScript, Crash, Event, ExceptionOrigin, LibraryError, Machine,
+        AdapterCall, Argument, CompiledScript, Crash, ExceptionOrigin, LibraryError, Machine,
+        ReportedStep,
     },
     contract::Contract,
     describe::{event, excerpt, source},
@@ -118,7 +119,7 @@ impl ScriptRun {
 
 /// A wrong result, or a call that did not return.
 #[derive(Clone, Debug)]
-pub struct Finding {
+pub struct ScriptFinding {
     /// The violated law, or how the call failed.
     pub kind: &'static str,
     /// What is wrong, in a sentence.
@@ -126,7 +127,7 @@ pub struct Finding {
     /// The script that shows it.
     pub script: Script,
     /// Its steps, up to the failing one.
-    pub events: Vec<Event>,
+    pub events: Vec<ReportedStep>,
     /// The failing call.
     pub call: String,
     /// The expected and the actual result, if the call returned.
@@ -151,7 +152,7 @@ pub struct Finding {
         allow(dead_code, reason = "only adapters get standalone tests")
     )]
     pub(crate) results: Vec<Json>,
-    /// Whether they are those of a [sparse](CompiledScript::is_sparse) compiled script.
+    /// Whether they are those of a [sparse](CompiledScript::is_sparse) script.
     #[cfg(feature = "hosts")]
     pub(crate) is_sparse: bool,
 }
@@ -164,10 +165,10 @@ pub enum Replay {
     /// Nothing failed, but it proves nothing, for this reason.
     Inconclusive(String),
     /// It failed.
-    Failed(Box<Finding>),
+    Failed(Box<ScriptFinding>),
 }
 
-impl From<Replay> for sibcheck_engine::Replay<Finding> {
+impl From<Replay> for sibcheck_engine::Replay<ScriptFinding> {
     fn from(replay: Replay) -> Self {
         match replay {
             Replay::Passed => Self::Passed,
@@ -200,7 +201,7 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
     }
     Ok(
         match (
-            Finding::new(script, &contract, run),
+            ScriptFinding::new(script, &contract, run),
             compiled.skipped.first(),
         ) {
             (Some(finding), _) => Replay::Failed(Box::new(finding)),
@@ -266,7 +267,7 @@ impl Script {
     }
 }
 
-impl Finding {
+impl ScriptFinding {
     /// Describes the failure of a run, if it has one.
     pub(crate) fn new(script: &Script, contract: &Contract, run: ScriptRun) -> Option<Self> {
         let (at, failure) = run.failure?;
@@ -276,7 +277,7 @@ impl Finding {
             .map(|step| event(script, step, &compiled))
             .collect();
         for ((read, _), result) in compiled.assertions.iter().zip(&run.results) {
-            let Call {
+            let AdapterCall {
                 function,
                 step,
                 arguments,
@@ -468,7 +469,7 @@ impl Finding {
 }
 
 /// The steps and the failing call, without the headline. The alternate form leaves out how far it was shrunk.
-impl fmt::Display for Finding {
+impl fmt::Display for ScriptFinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (number, event) in (1..).zip(&self.events) {
             let result = event.result.as_ref().map(|result| format!(" → {result}"));

@@ -17,7 +17,7 @@ use sibcheck_base::outside;
 use crate::{
     adapter::{Adapter, Language},
     compiled::{
-        Argument, Call, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
+        AdapterCall, Argument, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
     },
     contract::{Contract, OPTIONS_OF_EDITION_2, SEED},
     output::{lossless, panic_in},
@@ -183,7 +183,7 @@ impl Host {
             .map(|text| Argument::Text((*text).into()))
             .collect();
         match self.request(
-            &[Call::new(function, ResultUse::Report, &arguments)],
+            &[AdapterCall::new(function, ResultUse::Report, &arguments)],
             &[],
             self.adapter.timeout,
         )? {
@@ -248,7 +248,7 @@ impl Host {
     /// Makes calls in as few requests as their dependence on results allows, or `singly`.
     fn run(
         &mut self,
-        calls: &[Call<'_>],
+        calls: &[AdapterCall<'_>],
         seed: Option<u32>,
         singly: bool,
         timeout: Duration,
@@ -256,14 +256,15 @@ impl Host {
         if let Some(seed) = seed
             && self.contract.has(SEED)
         {
-            let call = Call::new(SEED, ResultUse::Discard, &[Argument::value(seed)]);
+            let call = AdapterCall::new(SEED, ResultUse::Discard, &[Argument::value(seed)]);
             self.request(&[call], &[], self.adapter.timeout)?;
         }
         let mut all = Execution::default();
         let mut done = 0;
         while done < calls.len() {
-            let is_ready =
-                |call: &&Call<'_>| !singly && call.needed_results() <= Some(all.results.len());
+            let is_ready = |call: &&AdapterCall<'_>| {
+                !singly && call.needed_results() <= Some(all.results.len())
+            };
             let batch = &calls[done..=done + calls[done + 1..].iter().take_while(is_ready).count()];
             let part = self.request(batch, &all.results, timeout)?;
             all.results.extend(part.results);
@@ -282,12 +283,12 @@ impl Host {
     }
 
     /// Closes the replicas that these calls have made.
-    fn close(&mut self, calls: &[Call<'_>]) {
+    fn close(&mut self, calls: &[AdapterCall<'_>]) {
         if !self.contract.closes_replicas() || self.process.is_none() {
             return;
         }
-        let close = |call: &Call<'_>| match (call.function, call.target) {
-            ("new", ResultUse::Store(replica)) => Some(Call::new(
+        let close = |call: &AdapterCall<'_>| match (call.function, call.target) {
+            ("new", ResultUse::Store(replica)) => Some(AdapterCall::new(
                 "close",
                 ResultUse::Discard,
                 &[Argument::Variable(replica)],
@@ -307,7 +308,7 @@ impl Host {
     /// Sends one request. After a failure that is not recoverable the process is gone, since a panic may have corrupted it.
     fn request(
         &mut self,
-        calls: &[Call<'_>],
+        calls: &[AdapterCall<'_>],
         earlier: &[Json],
         timeout: Duration,
     ) -> Result<Execution, LibraryError> {
@@ -398,7 +399,7 @@ impl Machine for Host {
 
     fn execute(
         &mut self,
-        calls: &[Call<'_>],
+        calls: &[AdapterCall<'_>],
         expects_hang: bool,
     ) -> Result<Execution, LibraryError> {
         self.process

@@ -86,10 +86,10 @@ mod wall_time;
 pub use adapter::{Adapter, Language, Watchdog};
 pub use check::{LibraryCheck, LibraryProblem};
 #[doc(hidden)]
-pub use compiled::{Event, LibraryError, Machine};
+pub use compiled::{LibraryError, Machine, ReportedStep};
 pub use contract::{Contexts, Contract, Delivery, Model, Names, Policy, Unit, Values};
 #[doc(hidden)]
-pub use finding::{Finding, Replay, replay};
+pub use finding::{Replay, ScriptFinding, replay};
 #[cfg(feature = "hosts")]
 #[doc(hidden)]
 pub use host::Host;
@@ -97,7 +97,7 @@ pub use native::Library;
 #[doc(hidden)]
 pub use script::{Script, ScriptError};
 #[doc(hidden)]
-pub use search::Search;
+pub use search::SeedSearch;
 pub use search::Statistics;
 pub use serde::Serialize;
 pub use sibcheck_clocks::contract::Clock;

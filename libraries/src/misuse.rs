@@ -1,7 +1,7 @@
 //! Tells the mistakes of an adapter from those of its library, before a finding accuses that.
 
 use crate::{
-    compiled::{Argument, Call, LibraryError, Machine, ResultUse},
+    compiled::{AdapterCall, Argument, LibraryError, Machine, ResultUse},
     contract::{Contract, MAX_REPLICAS, Model, SHOW},
     describe::excerpt,
     finding::ScriptRun,
@@ -64,7 +64,7 @@ pub(crate) fn require_independent_copies(machine: &mut dyn Machine) -> Result<()
     let Some(order) = order_function(contract) else {
         return Ok(());
     };
-    let call = Call::new;
+    let call = AdapterCall::new;
     let [empty, clock, copy] = [0, 1, 2].map(Argument::Variable);
     let compare = call(order, ResultUse::Report, &[empty, clock.clone()]);
     let calls = [
@@ -95,18 +95,18 @@ pub(crate) fn require_empty_replicas(
 ) -> Result<(), LibraryError> {
     let contract = machine.contract().clone();
     let calls = compile(script, &contract).calls;
-    let mut read_new = |node: &Argument, read: &Call<'_>| {
+    let mut read_new = |node: &Argument, read: &AdapterCall<'_>| {
         let arguments = [&[Argument::Variable(0)], &read.arguments[1..]].concat();
         let calls = [
-            Call::new("new", ResultUse::Store(0), std::slice::from_ref(node)),
-            Call::new("read", ResultUse::Report, &arguments),
+            AdapterCall::new("new", ResultUse::Store(0), std::slice::from_ref(node)),
+            AdapterCall::new("read", ResultUse::Report, &arguments),
         ];
         machine.execute(&calls, false).ok()?.results.pop()
     };
     // A read that shows its node's name differs among unused names, too.
     let unused = [MAX_REPLICAS, MAX_REPLICAS + 1].map(|node| Argument::Text(name('n', node)));
     for new in calls.iter().filter(|call| call.function == "new") {
-        let is_its_read = |call: &&Call<'_>| {
+        let is_its_read = |call: &&AdapterCall<'_>| {
             call.function == "read"
                 && matches!(call.arguments[0], Argument::Variable(replica) if new.target == ResultUse::Store(replica))
         };

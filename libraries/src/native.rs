@@ -12,7 +12,7 @@ use sibcheck_clocks::contract::{ACTORS, Clock};
 use crate::{
     assertion::order_word,
     compiled::{
-        Argument, Call, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
+        AdapterCall, Argument, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
         Variable,
     },
     contract::{Contract, Model, Names, SHOW, Values},
@@ -25,7 +25,7 @@ type Object = Box<dyn Any>;
 
 /// A call with the variables that it may use. A getter returns `None` for an argument of another type.
 struct Frame<'a> {
-    call: &'a Call<'a>,
+    call: &'a AdapterCall<'a>,
     variables: &'a mut BTreeMap<Variable, Object>,
 }
 
@@ -332,7 +332,7 @@ impl Machine for Library {
         &self.contract
     }
 
-    fn execute(&mut self, calls: &[Call<'_>], _: bool) -> Result<Execution, LibraryError> {
+    fn execute(&mut self, calls: &[AdapterCall<'_>], _: bool) -> Result<Execution, LibraryError> {
         let mut variables = BTreeMap::new();
         let mut execution = Execution::default();
         for (at, call) in calls.iter().enumerate() {

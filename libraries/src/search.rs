@@ -15,7 +15,7 @@ use sibcheck_engine::{
 use crate::{
     compiled::{LibraryError, Machine},
     contract::{Contract, SEED},
-    finding::{Finding, ScriptRun},
+    finding::{ScriptFinding, ScriptRun},
     generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, EnumeratedRange, Size, generate, seeded},
     misuse::{require_change_in_place, require_empty_replicas, require_independent_copies},
 };
@@ -106,7 +106,7 @@ impl Statistics {
     }
 }
 
-type ScriptResult = Result<(Statistics, Option<Finding>), LibraryError>;
+type ScriptResult = Result<(Statistics, Option<ScriptFinding>), LibraryError>;
 
 /// The number of seeds for the random numbers of a host.
 const SEEDS: usize = 1 << 31;
@@ -148,7 +148,7 @@ fn run_script(
             .filter(|(before, after)| has_passed && run.results[*before] != run.results[*after])
             .count() as u64,
     };
-    Ok((statistics, Finding::new(&script, contract, run)))
+    Ok((statistics, ScriptFinding::new(&script, contract, run)))
 }
 
 /// Runs the script of a run. An earlier exception may have damaged the library's global state, so a failure whose cause is
@@ -192,7 +192,7 @@ fn run_confirmed(
 pub(crate) fn check_bytes(
     machine: &mut dyn Machine,
     bytes: &[u8],
-) -> Result<Option<Finding>, LibraryError> {
+) -> Result<Option<ScriptFinding>, LibraryError> {
     let size = Size::of_input(bytes);
     let (contract, mut bytes) = (machine.contract().clone(), bytes.iter());
     contract.validate().map_err(LibraryError::Adapter)?;
@@ -207,7 +207,7 @@ pub(crate) fn check_bytes(
 
 /// A search that can be continued after a finding.
 #[derive(Debug)]
-pub struct Search {
+pub struct SeedSearch {
     seed: u64,
     /// The runs that are not counted yet. Run `k` has the seed `seed + k`.
     runs: Range<u64>,
@@ -219,7 +219,7 @@ pub struct Search {
     pub statistics: Statistics,
 }
 
-impl Search {
+impl SeedSearch {
     /// The number of scripts in a default check.
     pub const DEFAULT_SCRIPTS: u64 = DEFAULT_RUNS;
 
@@ -253,7 +253,7 @@ impl Search {
         &mut self,
         machines: &mut [M],
         should_stop: ShouldStop<'_>,
-    ) -> Result<Option<Finding>, LibraryError> {
+    ) -> Result<Option<ScriptFinding>, LibraryError> {
         machines
             .iter()
             .try_for_each(|machine| machine.contract().validate())
@@ -278,24 +278,24 @@ impl Search {
         schedule.end.transpose()
     }
 
-    fn count(&mut self, result: ScriptResult) -> Result<Option<Finding>, LibraryError> {
+    fn count(&mut self, result: ScriptResult) -> Result<Option<ScriptFinding>, LibraryError> {
         let (statistics, finding) = result?;
         self.runs.start += 1;
         self.statistics.add(statistics);
-        Ok(finding.map(|finding| Finding {
+        Ok(finding.map(|finding| ScriptFinding {
             scripts: self.statistics.scripts,
             ..finding
         }))
     }
 }
 
-/// The schedule of [`Search::next_finding`].
+/// The schedule of [`SeedSearch::next_finding`].
 struct UntilFinding<'s> {
-    search: &'s mut Search,
+    search: &'s mut SeedSearch,
     /// The runs that have not started.
     queue: Range<u64>,
     should_stop: ShouldStop<'s>,
-    end: Option<Result<Finding, LibraryError>>,
+    end: Option<Result<ScriptFinding, LibraryError>>,
 }
 
 impl Schedule for UntilFinding<'_> {

@@ -11,14 +11,14 @@ use sibcheck_engine::{Identity, KeptCase, Progress, Replay, ShouldStop, StopRule
 
 use crate::{
     compiled::{LibraryError, Machine},
-    finding::{Finding, replay},
+    finding::{ScriptFinding, replay},
     script::Script,
-    search::{Search, Statistics},
+    search::{SeedSearch, Statistics},
 };
 
 /// The outcome of a search in a library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum LibraryVerdict {
     /// All results were right, and they prove something.
     Valid,
     /// A result was wrong.
@@ -29,14 +29,14 @@ pub enum Verdict {
     Inconclusive(&'static str),
 }
 
-impl Verdict {
+impl LibraryVerdict {
     /// The outcome of a search, which `is_cut_short` if it has ended before the scripts that a verdict needs.
     pub fn of<'f>(
         statistics: &Statistics,
         is_cut_short: bool,
-        findings: impl IntoIterator<Item = &'f Finding>,
+        findings: impl IntoIterator<Item = &'f ScriptFinding>,
     ) -> Self {
-        match findings.into_iter().map(Finding::is_violation).max() {
+        match findings.into_iter().map(ScriptFinding::is_violation).max() {
             Some(true) => Self::Violated,
             Some(false) => Self::Failed,
             None if is_cut_short => Self::Inconclusive("the search ended early"),
@@ -59,10 +59,15 @@ pub trait Frontend<M> {
     fn error(&self, error: &LibraryError) -> Self::Error;
 
     /// Takes note of a failure before it is shrunk: that of a `kept` case, or of the last of so many scripts.
-    fn on_failure(&self, _finding: &Finding, _kept: Option<&Path>, _scripts: u64) {}
+    fn on_failure(&self, _finding: &ScriptFinding, _kept: Option<&Path>, _scripts: u64) {}
 
     /// Saves and describes a shrunk failure.
-    fn finding(&self, finding: Finding, kept: Option<&Path>, machine: &mut M) -> Self::Finding;
+    fn finding(
+        &self,
+        finding: ScriptFinding,
+        kept: Option<&Path>,
+        machine: &mut M,
+    ) -> Self::Finding;
 
     /// Adds a further shrunk script to a finding.
     fn add_variant(&self, _finding: &mut Self::Finding, _script: Script) {}
@@ -73,7 +78,7 @@ pub struct Scripts<M, F> {
     /// At least one machine.
     pub machines: Vec<M>,
     /// The scripts that are left, and what the others have exercised.
-    pub search: Search,
+    pub search: SeedSearch,
     /// What gets their findings.
     pub frontend: F,
     /// The time for shrinking, if not the usual one.
@@ -87,7 +92,7 @@ pub struct Scripts<M, F> {
 
 impl<M, F> Scripts<M, F> {
     /// The scripts of a search. The rule ends the shrinking of variants.
-    pub const fn new(machines: Vec<M>, search: Search, frontend: F, rule: StopRule) -> Self {
+    pub const fn new(machines: Vec<M>, search: SeedSearch, frontend: F, rule: StopRule) -> Self {
         Self {
             machines,
             search,
@@ -102,17 +107,17 @@ impl<M, F> Scripts<M, F> {
     /// Tells when shrinking that begins now has to end.
     fn shrink_limit(&self) -> impl Fn() -> bool + use<M, F> {
         let (interrupt, began) = (self.rule.interrupt.clone(), Stopwatch::start());
-        let limit = self.shrink_for.unwrap_or(Finding::SHRINK_TIME);
+        let limit = self.shrink_for.unwrap_or(ScriptFinding::SHRINK_TIME);
         move || interrupt.is_raised() || began.elapsed() >= limit
     }
 }
 
 impl<M: Machine + Send, F: Frontend<M>> Target for Scripts<M, F> {
-    type Failure = Finding;
+    type Failure = ScriptFinding;
     type Finding = F::Finding;
     type Error = F::Error;
 
-    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Finding>, F::Error> {
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<ScriptFinding>, F::Error> {
         let Some(script) = self.frontend.read(&case.path)? else {
             return Ok(Replay::Foreign);
         };
@@ -131,7 +136,7 @@ impl<M: Machine + Send, F: Frontend<M>> Target for Scripts<M, F> {
         }
     }
 
-    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Finding>, F::Error> {
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<ScriptFinding>, F::Error> {
         self.kept_case = None;
         match self.search.next_finding(&mut self.machines, should_stop) {
             Ok(found) => Ok(found.into_iter().collect()),
@@ -140,11 +145,11 @@ impl<M: Machine + Send, F: Frontend<M>> Target for Scripts<M, F> {
         }
     }
 
-    fn identify(&mut self, finding: &mut Finding) -> Identity {
+    fn identify(&mut self, finding: &mut ScriptFinding) -> Identity {
         finding.identity()
     }
 
-    fn follow_up(&mut self, finding: Finding, _: &mut Identity) -> F::Finding {
+    fn follow_up(&mut self, finding: ScriptFinding, _: &mut Identity) -> F::Finding {
         let kept = self.kept_case.as_deref();
         self.frontend
             .on_failure(&finding, kept, self.search.statistics.scripts);
@@ -154,7 +159,7 @@ impl<M: Machine + Send, F: Frontend<M>> Target for Scripts<M, F> {
         self.frontend.finding(finding, kept, machine)
     }
 
-    fn add_variant(&mut self, saved: &mut F::Finding, finding: Finding) -> u64 {
+    fn add_variant(&mut self, saved: &mut F::Finding, finding: ScriptFinding) -> u64 {
         let (is_late, rule, attempts) = (self.shrink_limit(), &self.rule, Cell::new(0));
         let is_over = || {
             attempts.update(|attempts| attempts + 1);

@@ -20,7 +20,7 @@ use sibcheck_campaign::{
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{KeptCase, KeptState, Replay};
-use sibcheck_libraries::Finding;
+use sibcheck_libraries::ScriptFinding;
 use sibcheck_results::{
     ReplayedRun,
     cases::{CaseKind, CaseVerdict},
@@ -76,7 +76,7 @@ impl<'a> ReplayCase<'a> {
 }
 
 /// The verdict on a case, and the finding of a script that has failed.
-type VerdictAndFinding = (Result<CaseVerdict, Failure>, Option<Finding>);
+type VerdictAndFinding = (Result<CaseVerdict, Failure>, Option<ScriptFinding>);
 
 /// What one thread needs to check cases.
 pub(crate) struct Worker<'a> {

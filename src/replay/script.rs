@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use sibcheck_base::{outside, stopwatch::Stopwatch};
 use sibcheck_checkers::Outcome;
-use sibcheck_libraries::{Finding, Host, Machine, Replay, Script, replay};
+use sibcheck_libraries::{Host, Machine, Replay, Script, ScriptFinding, replay};
 use sibcheck_results::{
     cases::CaseVerdict,
     exit::{Exit, Failure},
@@ -51,7 +51,7 @@ impl ScriptRunner {
     }
 
     /// How a script fails, if it does.
-    pub(crate) fn failure(&mut self, script: &Script) -> Result<Option<Finding>, Failure> {
+    pub(crate) fn failure(&mut self, script: &Script) -> Result<Option<ScriptFinding>, Failure> {
         Ok(match self.replay(script)? {
             Replay::Failed(finding) => Some(*finding),
             Replay::Passed | Replay::Inconclusive(_) => None,
@@ -59,7 +59,10 @@ impl ScriptRunner {
     }
 
     /// The verdict on a saved script, and its finding if it has failed.
-    pub(crate) fn check(&mut self, path: &Path) -> (Result<CaseVerdict, Failure>, Option<Finding>) {
+    pub(crate) fn check(
+        &mut self,
+        path: &Path,
+    ) -> (Result<CaseVerdict, Failure>, Option<ScriptFinding>) {
         let (outcome, found, finding) = match read_script(path)
             .and_then(|script| self.replay(&script))
         {
@@ -93,7 +96,7 @@ impl ScriptRunner {
         let finding = self.failure(&read_script(path).ok()?).ok()??;
         let watch = Stopwatch::start();
         let finding = finding.shrunk(&mut self.host, &|| {
-            watch.elapsed() >= handler.shrink_for.unwrap_or(Finding::SHRINK_TIME)
+            watch.elapsed() >= handler.shrink_for.unwrap_or(ScriptFinding::SHRINK_TIME)
                 || handler.observer.interrupt().is_raised()
         });
         let saved = SavedFinding::save(

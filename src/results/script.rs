@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use sibcheck_base::{files, numbers::count, outside};
-use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
+use sibcheck_libraries::{Adapter, Host, Language, Script, ScriptFinding, StandaloneTest};
 use sibcheck_reports::page;
 use sibcheck_results::LibraryFinding;
 
@@ -26,7 +26,7 @@ impl SavedFinding {
         results: &Path,
         library: &SelectedLibrary,
         seed: u64,
-        mut finding: Finding,
+        mut finding: ScriptFinding,
         host: &mut Host,
         observer: &dyn Observer,
     ) -> Self {

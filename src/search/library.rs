@@ -9,7 +9,7 @@ use sibcheck_base::{
 use sibcheck_campaign::OnRun;
 use sibcheck_engine::{Account, Engine, Progress, Shard, StopRule};
 use sibcheck_libraries::{
-    Finding, Host, LibraryError, Machine, Script, Search,
+    Host, LibraryError, Machine, Script, ScriptFinding, SeedSearch,
     target::{Frontend, Scripts},
 };
 use sibcheck_results::{LibraryResult, exit::Failure};
@@ -50,7 +50,7 @@ impl<'a> LibrarySearch<'a> {
     fn begin(&self, rule: &StopRule) -> Result<ScriptSearch<'a>, Failure> {
         let context @ SearchContext { job, observer } = self.context;
         let mut library = self.library.clone();
-        let planned = match job.runs_or(library.runs.or(Some(Search::DEFAULT_SCRIPTS)))[..] {
+        let planned = match job.runs_or(library.runs.or(Some(SeedSearch::DEFAULT_SCRIPTS)))[..] {
             [] => None,
             [scripts] => Some(scripts),
             _ => {
@@ -72,7 +72,7 @@ impl<'a> LibrarySearch<'a> {
             );
             observer.announce(&format!("checking {name}: {work}"));
         }
-        let search = Search::new(job.first_seed(0), share.unwrap_or(0..u64::MAX));
+        let search = SeedSearch::new(job.first_seed(0), share.unwrap_or(0..u64::MAX));
         let mut scripts = Scripts::new(
             hosts,
             search,
@@ -169,7 +169,7 @@ impl Frontend<Host> for ScriptFiles<'_> {
         to_failure(&self.library.adapter, error)
     }
 
-    fn on_failure(&self, finding: &Finding, kept: Option<&Path>, scripts: u64) {
+    fn on_failure(&self, finding: &ScriptFinding, kept: Option<&Path>, scripts: u64) {
         let cause = Outside(finding.cause());
         self.context.observer.announce(&match kept {
             Some(path) => format!("found in {}: {cause}", outside::path(path)),
@@ -177,7 +177,12 @@ impl Frontend<Host> for ScriptFiles<'_> {
         });
     }
 
-    fn finding(&self, finding: Finding, kept: Option<&Path>, host: &mut Host) -> SavedFinding {
+    fn finding(
+        &self,
+        finding: ScriptFinding,
+        kept: Option<&Path>,
+        host: &mut Host,
+    ) -> SavedFinding {
         let SearchContext { job, observer } = self.context;
         SavedFinding::save(
             job.results(),

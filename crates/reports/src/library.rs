@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use sibcheck_base::{numbers::count, outside::Outside};
-use sibcheck_libraries::{Model, Statistics, target::Verdict};
+use sibcheck_libraries::{Model, Statistics, target::LibraryVerdict};
 use sibcheck_results::{LibraryFinding, LibraryResult, exit::Exit};
 
 use crate::json::objects;
@@ -153,7 +153,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = &'a Json>) -> (Json, Exit) {
             break;
         }
     }
-    let exit = found.unwrap_or(Verdict::of(&statistics, false, []).into());
+    let exit = found.unwrap_or(LibraryVerdict::of(&statistics, false, []).into());
     whole["not_reached"] = statistics.not_reached().into();
     whole["statistics"] = json!(statistics);
     whole["complete_scope"] = statistics.complete_scope().into();

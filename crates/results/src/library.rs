@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use sibcheck_checkers::Outcome;
-use sibcheck_libraries::{Contract, Finding, Statistics, target::Verdict};
+use sibcheck_libraries::{Contract, ScriptFinding, Statistics, target::LibraryVerdict};
 
 use crate::{Report, exit::Exit};
 
@@ -28,15 +28,15 @@ pub struct LibraryResult {
 #[derive(Debug)]
 pub struct LibraryFinding {
     /// The finding.
-    pub finding: Finding,
+    pub finding: ScriptFinding,
     /// Its folder, unless it could not be saved.
     pub folder: Option<PathBuf>,
     /// Labelled paths and commands.
     pub rows: Vec<(&'static str, String)>,
 }
 
-impl From<&Finding> for Exit {
-    fn from(finding: &Finding) -> Self {
+impl From<&ScriptFinding> for Exit {
+    fn from(finding: &ScriptFinding) -> Self {
         if finding.is_violation() {
             Self::Violation
         } else {
@@ -45,13 +45,13 @@ impl From<&Finding> for Exit {
     }
 }
 
-impl From<Verdict> for Exit {
-    fn from(verdict: Verdict) -> Self {
+impl From<LibraryVerdict> for Exit {
+    fn from(verdict: LibraryVerdict) -> Self {
         match verdict {
-            Verdict::Valid => Self::Holds,
-            Verdict::Violated => Self::Violation,
-            Verdict::Failed => Self::Node,
-            Verdict::Inconclusive(_) => Self::Inconclusive,
+            LibraryVerdict::Valid => Self::Holds,
+            LibraryVerdict::Violated => Self::Violation,
+            LibraryVerdict::Failed => Self::Node,
+            LibraryVerdict::Inconclusive(_) => Self::Inconclusive,
         }
     }
 }
@@ -60,7 +60,7 @@ impl LibraryResult {
     /// How the process should exit, if this is the only result.
     pub fn exit(&self) -> Exit {
         let findings = self.findings.iter().map(|found| &found.finding);
-        Verdict::of(&self.statistics, self.is_cut_short, findings).into()
+        LibraryVerdict::of(&self.statistics, self.is_cut_short, findings).into()
     }
 
     /// The verdict, or `None` if only calls have failed. An interrupted check is never valid.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use sibcheck_campaign::Shard;
-use sibcheck_libraries::Finding;
+use sibcheck_libraries::ScriptFinding;
 
 use crate::{
     NO_VIRTUAL_TIME,
@@ -21,7 +21,7 @@ pub struct ReplayResult {
     /// The cases that could not be checked, and why.
     pub unreadable: Vec<(PathBuf, Failure)>,
     /// The evidence for the cases that are scripts for a library.
-    pub scripts: BTreeMap<PathBuf, Finding>,
+    pub scripts: BTreeMap<PathBuf, ScriptFinding>,
     /// The runs of the plans among all cases.
     pub runs: BTreeMap<PathBuf, ReplayedRun>,
     /// Which part of the cases this is.

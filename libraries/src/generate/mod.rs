@@ -44,7 +44,7 @@ pub(crate) fn seeded(seed: u64) -> impl FnMut(usize) -> usize {
 pub(crate) enum Size {
     /// A few replicas and dozens of steps.
     Small,
-    /// Mostly small, but now and then wide or long, with a [sparse](CompiledScript::is_sparse) compiled script.
+    /// Mostly small, but now and then wide or long, with a [sparse](CompiledScript::is_sparse) script.
     Sparse,
     /// Sparse, with at most so many drawn steps, and as many gathered replicas. Repetitions shrink with them.
     UpTo(usize),

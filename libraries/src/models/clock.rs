@@ -46,7 +46,7 @@ pub(super) struct Clocks {
     hashes: BTreeMap<Events, usize>,
     /// Under `counters_leap`, whether counters come from `from_counters` or from increments. The two do not compare.
     is_decoded: Option<bool>,
-    /// The [`relation`] of each pair that a sparse compiled script has compared.
+    /// The [`relation`] of each pair that a sparse script has compared.
     relations: BTreeSet<u8>,
 }
 
@@ -131,7 +131,7 @@ fn relation(a: &Events, b: &Events, actors: &[usize]) -> u8 {
 }
 
 impl Clocks {
-    /// Compares a new clock with earlier ones. A sparse compiled script takes only those that relate to it in a new way, and its inputs,
+    /// Compares a new clock with earlier ones. A sparse script takes only those that relate to it in a new way, and its inputs,
     /// which show a counter that is too low.
     fn compare_with_earlier(
         &mut self,

@@ -12,7 +12,7 @@ use std::{cmp::Ordering, rc::Rc};
 
 use crate::{
     assertion::{Assertion, Law, Prediction, order_word},
-    compiled::{Argument, Call, CompiledScript, ResultUse, Variable},
+    compiled::{AdapterCall, Argument, CompiledScript, ResultUse, Variable},
     contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Names},
     milliseconds::to_milliseconds,
     script::{Action, MAX_STEPS, Script, ScriptStep},
@@ -102,7 +102,7 @@ struct Emitter<'c> {
 
 impl<'c> Emitter<'c> {
     fn call(&mut self, function: &'c str, target: ResultUse, arguments: Vec<Argument>) {
-        self.compiled.calls.push(Call {
+        self.compiled.calls.push(AdapterCall {
             function,
             target,
             arguments,

@@ -18,9 +18,9 @@ use sibcheck_base::{files, outside::Outside};
 use crate::{
     adapter::{Adapter, Language},
     assertion::{Mismatch, Test, normalize},
-    compiled::{Argument, Call, Machine, ResultUse},
+    compiled::{AdapterCall, Argument, Machine, ResultUse},
     contract::Contract,
-    finding::{CallFailure, Finding},
+    finding::{CallFailure, ScriptFinding},
     host::START_TIMEOUT,
     models::compile_as,
     process::{Process, Silence},
@@ -52,7 +52,7 @@ struct About {
 
 /// All that a test is written from.
 struct TestInput<'a> {
-    finding: &'a Finding,
+    finding: &'a ScriptFinding,
     contract: &'a Contract,
     adapter: &'a Adapter,
     /// The adapter's code.
@@ -60,7 +60,7 @@ struct TestInput<'a> {
     /// The folder of the test.
     folder: PathBuf,
     /// The last one fails.
-    calls: Vec<Call<'a>>,
+    calls: Vec<AdapterCall<'a>>,
     /// The position of the call with whose result that of the last is compared.
     earlier: Option<usize>,
     about: About,
@@ -73,7 +73,7 @@ impl StandaloneTest {
     ///
     /// When it cannot be written, or does not fail as the finding does.
     pub fn write(
-        finding: &Finding,
+        finding: &ScriptFinding,
         adapter: &Adapter,
         machine: &mut dyn Machine,
         folder: &Path,
@@ -122,7 +122,7 @@ impl StandaloneTest {
         Err(passes())
     }
 
-    fn fails_like(&self, finding: &Finding, adapter: &Adapter) -> io::Result<bool> {
+    fn fails_like(&self, finding: &ScriptFinding, adapter: &Adapter) -> io::Result<bool> {
         let mut adapter = adapter.clone();
         adapter
             .env
@@ -161,10 +161,10 @@ impl StandaloneTest {
 /// The calls up to the failing one, and the position of that with which it is compared. Other reads are left out, unless
 /// they have an effect that the failure needs.
 fn needed_calls<'c>(
-    finding: &Finding,
+    finding: &ScriptFinding,
     contract: &'c Contract,
     machine: &mut dyn Machine,
-) -> (Vec<Call<'c>>, Option<usize>) {
+) -> (Vec<AdapterCall<'c>>, Option<usize>) {
     let (last, failure) = &finding.failure;
     let mut compiled =
         compile_as(&finding.script, contract, finding.is_sparse).resolved(&finding.results);
@@ -208,12 +208,12 @@ fn needed_calls<'c>(
 }
 
 /// Makes calls that return, and asks the host about them.
-fn observe(calls: &[Call<'_>], machine: &mut dyn Machine) -> Option<About> {
+fn observe(calls: &[AdapterCall<'_>], machine: &mut dyn Machine) -> Option<About> {
     let copied = calls.iter().filter_map(|call| match call.target {
         ResultUse::Store(variable) if call.function == "copy" => Some(variable),
         _ => None,
     });
-    let about = Call::new(
+    let about = AdapterCall::new(
         "__about__",
         ResultUse::Report,
         &[Argument::List {

@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use super::TestInput;
 use crate::{
     adapter::Language,
-    compiled::{Argument, Call, ResultUse, Variable},
+    compiled::{AdapterCall, Argument, ResultUse, Variable},
     contract::Model,
     describe::{argument_source, variable_name},
 };
@@ -22,7 +22,7 @@ pub(super) struct Statement {
 }
 
 /// How often the value that a variable has before some calls is used in them.
-fn uses(variable: Variable, calls: &[Call<'_>]) -> usize {
+fn uses(variable: Variable, calls: &[AdapterCall<'_>]) -> usize {
     let end = calls
         .iter()
         .position(|call| call.target == ResultUse::Store(variable))

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::Value as Json;
 use sibcheck_engine::{KeptResult, Work};
-use sibcheck_libraries::{Event, Statistics};
+use sibcheck_libraries::{ReportedStep, Statistics};
 use sibcheck_results::{Condition, CoverageRow, JobRecord};
 
 /// The report of `check`, `fuzz` and `test`.
@@ -352,7 +352,7 @@ pub(crate) struct LibraryFinding {
     /// What is wrong, in a sentence.
     pub(crate) summary: String,
     /// The steps up to the failure.
-    pub(crate) steps: Vec<Event>,
+    pub(crate) steps: Vec<ReportedStep>,
     /// The failing call.
     pub(crate) call: String,
     /// Its right result, or null if it did not return.

@@ -8,18 +8,18 @@ use sibcheck_checkers::{
     Outcome,
     history::{Clock, OpId, Party, Status, TimeNs},
 };
-use sibcheck_libraries::Finding;
+use sibcheck_libraries::ScriptFinding;
 
 use super::{Section, diagram::diagram, document, text};
 use crate::picture::{Arrow, Bar, Fate, Lane, Picture};
 
 /// The page that is saved with a finding in a library.
-pub fn of_script(subject: &str, finding: &Finding) -> String {
+pub fn of_script(subject: &str, finding: &ScriptFinding) -> String {
     document(&[section(subject, finding, 0)])
 }
 
 /// A finding as the section of a page at this position.
-pub(super) fn section(subject: &str, finding: &Finding, position: usize) -> Section {
+pub(super) fn section(subject: &str, finding: &ScriptFinding, position: usize) -> Section {
     let name = format!("script{position}");
     let label = "The steps of each replica";
     Section {
@@ -37,12 +37,12 @@ pub(super) fn section(subject: &str, finding: &Finding, position: usize) -> Sect
 }
 
 fn picture(
-    Finding {
+    ScriptFinding {
         events,
         values,
         kind,
         ..
-    }: &Finding,
+    }: &ScriptFinding,
 ) -> Picture {
     let sources = events.iter().filter_map(|event| Some(event.source?.0));
     let replicas: BTreeSet<_> = events
