@@ -8,7 +8,7 @@ use sibcheck_driver::{
     driver::{FailureKind, Program, converse},
     program_under_test::ProgramUnderTest,
 };
-use sibcheck_engine::Policy;
+use sibcheck_engine::SearchPolicy;
 use sibcheck_results::{
     conform::{CaseResult, ConformCase, ConformResult, DemandRun},
     exit::{Exit, Failure},
@@ -45,7 +45,7 @@ pub(crate) fn run(
         );
         profile.shared.leave_out.get_or_insert(Kinds::NONE);
         profile.shared.nodes.get_or_insert(1);
-        let mut probes = program::probes(&profile, folder.path(), Policy::CONFORM, observer)?;
+        let mut probes = program::probes(&profile, folder.path(), SearchPolicy::CONFORM, observer)?;
         if cases.is_empty() {
             check_dialects(&mut probes, &profile, observer, &mut report)?;
         }

@@ -26,6 +26,6 @@ pub use findings::{FailureClass, Group, Identity};
 
 pub use kept::{KNOWN_EXTENSION, KeptCase, KeptResult, KeptState};
 pub use order::{is_required, next_target};
-pub use policy::{Inference, Mode, Policy};
+pub use policy::{Inference, Mode, SearchPolicy};
 pub use shard::{NoShard, Shard};
 pub use stop_rule::StopRule;

@@ -5,21 +5,21 @@
 
 use std::time::Duration;
 
-use crate::{Policy, Progress, Shard, StopRule};
+use crate::{Progress, SearchPolicy, Shard, StopRule};
 
 /// What the probes of a dialect are assumed to cost: as much as eight runs of a small cluster.
 const PROBE_COST: u64 = 20_000;
 
 /// Whether the dialect at this position is covered before others get any runs, and has no time limit once it has begun. A check
 /// treats all dialects alike. An open search has many more, of which the first few cover most of the others.
-pub const fn is_required(policy: Policy, dialect: usize) -> bool {
+pub const fn is_required(policy: SearchPolicy, dialect: usize) -> bool {
     policy.plans_runs || dialect == 0
 }
 
 /// The positions of the subject and of its dialect that runs next. A dialect has no progress until it has begun.
 pub fn next_target(
     rule: &StopRule,
-    policy: Policy,
+    policy: SearchPolicy,
     shard: Shard,
     subjects: &[Vec<Option<Progress>>],
 ) -> Option<(usize, usize)> {
@@ -72,7 +72,7 @@ mod tests {
             };
             next_target(
                 &rule,
-                Policy::FUZZ,
+                SearchPolicy::FUZZ,
                 Shard::WHOLE,
                 &[vec![Some(first), None]],
             )

@@ -32,7 +32,7 @@ pub enum Inference {
 /// How a command probes and searches.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Policy {
+pub struct SearchPolicy {
     /// What the probes of a program infer.
     pub inference: Inference,
     /// Whether a store with siblings gets three nodes if these cooperate. Registers always do.
@@ -58,7 +58,7 @@ pub struct Policy {
     pub has_own_cases: bool,
 }
 
-impl Policy {
+impl SearchPolicy {
     /// That of `check` and `test`.
     pub const CHECK: Self = Self {
         inference: Inference::Cheap,
@@ -120,7 +120,7 @@ impl Policy {
     };
 }
 
-impl Default for Policy {
+impl Default for SearchPolicy {
     fn default() -> Self {
         Self::CHECK
     }

@@ -8,7 +8,7 @@ use sibcheck_base::{
     temporary::Temporary,
 };
 
-use sibcheck_engine::Policy;
+use sibcheck_engine::SearchPolicy;
 use sibcheck_libraries::Model;
 use sibcheck_simulator::plans::Time;
 
@@ -118,7 +118,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         .keeping_content();
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
 
-    let mut probes = program::probes(&profile, folder.path(), Policy::FUZZ, &terminal)?;
+    let mut probes = program::probes(&profile, folder.path(), SearchPolicy::FUZZ, &terminal)?;
     let mut names = Vec::new();
     let mut prepared = Vec::new();
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {

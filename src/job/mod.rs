@@ -15,7 +15,7 @@ use std::{
 
 use sibcheck_base::{outside, random::mixed};
 use sibcheck_campaign::Limits;
-use sibcheck_engine::{Mode, Policy, Shard, pool::processors};
+use sibcheck_engine::{Mode, SearchPolicy, Shard, pool::processors};
 use sibcheck_results::exit::Failure;
 
 #[cfg(feature = "programs")]
@@ -74,12 +74,12 @@ pub(crate) struct Job {
 
 impl Job {
     /// How its command probes and searches.
-    pub(crate) const fn policy(&self) -> Policy {
+    pub(crate) const fn policy(&self) -> SearchPolicy {
         match self.mode {
-            Mode::Check if self.limits.is_some() => Policy::MEASURE,
-            Mode::Check => Policy::CHECK,
-            Mode::Fuzz => Policy::FUZZ,
-            Mode::RustTest => Policy::RUST_TEST,
+            Mode::Check if self.limits.is_some() => SearchPolicy::MEASURE,
+            Mode::Check => SearchPolicy::CHECK,
+            Mode::Fuzz => SearchPolicy::FUZZ,
+            Mode::RustTest => SearchPolicy::RUST_TEST,
         }
     }
 

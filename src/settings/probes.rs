@@ -17,7 +17,7 @@ use sibcheck_driver::{
         Experiment, LogChecks, Logging, may_follow_leader, settle_real_time, settle_time,
     },
 };
-use sibcheck_engine::{Inference, Policy};
+use sibcheck_engine::{Inference, SearchPolicy};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     workloads::Dialect,
@@ -43,7 +43,7 @@ type Probe = fn(&mut Probes, &mut Draft) -> Result<Option<String>, SettingsError
 /// A program, and what its dialects have in common.
 pub(crate) struct Probes {
     profile: Profile,
-    policy: Policy,
+    policy: SearchPolicy,
     program: Program,
     prober: Prober,
     /// The nodes that have died since these were last reported.
@@ -74,7 +74,7 @@ impl Probes {
     pub(crate) fn new(
         profile: &Profile,
         mut program: Program,
-        policy: Policy,
+        policy: SearchPolicy,
     ) -> Result<Self, SettingsError> {
         let options = profile.options(None);
         let nodes = program_bounds(&options, None)?.nodes;
@@ -317,7 +317,7 @@ impl Probes {
         let variants = self.draft(&named.dialect)?.small_variants();
         variants
             .into_iter()
-            .map(|draft| self.complete(draft, named, None, Policy::SMALL_RUNS))
+            .map(|draft| self.complete(draft, named, None, SearchPolicy::SMALL_RUNS))
             .collect()
     }
 
@@ -351,7 +351,7 @@ impl Probes {
         draft: Draft,
         named: &NamedDialect,
         logging: Option<Logging>,
-        policy: Policy,
+        policy: SearchPolicy,
     ) -> Result<PreparedProgram, SettingsError> {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);

@@ -5,7 +5,7 @@ use sibcheck_campaign::{
     Assumptions, FaultLevel, WantedFaults, add_disk_levels, fault_levels, single_level,
 };
 use sibcheck_checkers::Claim;
-use sibcheck_engine::Policy;
+use sibcheck_engine::SearchPolicy;
 use sibcheck_simulator::{
     plans::{Guarantee, Shape},
     simulation::FaultName,
@@ -41,7 +41,7 @@ impl Settings {
     pub(super) fn new(
         facts: &Facts,
         dialect: &Dialect,
-        policy: Policy,
+        policy: SearchPolicy,
     ) -> Result<Self, SettingsError> {
         let options = &facts.options;
         let mut shape = program_bounds(options, Some(dialect))?;

@@ -8,7 +8,7 @@ use std::{
 use sibcheck_base::outside;
 use sibcheck_campaign::{Breach, Planner as _, Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_driver::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
-use sibcheck_engine::Policy;
+use sibcheck_engine::SearchPolicy;
 use sibcheck_results::exit::{Exit, Failure};
 use sibcheck_simulator::{
     plans::{Shape, Time},
@@ -223,7 +223,7 @@ pub(crate) fn omitted_faults(declared: &Options, used: &Options) -> Vec<Shortfal
 pub(crate) fn probes(
     profile: &Profile,
     folder: &Path,
-    policy: Policy,
+    policy: SearchPolicy,
     observer: &dyn Observer,
 ) -> Result<Probes, Failure> {
     let program = Program {

@@ -11,7 +11,7 @@ pub use state::CampaignState;
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_engine::{Policy, Progress, Shard, StopRule, pool};
+use sibcheck_engine::{Progress, SearchPolicy, Shard, StopRule, pool};
 use sibcheck_simulator::plans::{Plan, Shape, Time};
 
 use crate::{
@@ -108,7 +108,7 @@ impl Campaign {
         &self.schedule.request
     }
 
-    const fn policy(&self) -> Policy {
+    const fn policy(&self) -> SearchPolicy {
         self.schedule.request.policy
     }
 

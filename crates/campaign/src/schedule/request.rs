@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sibcheck_engine::{Policy, Shard};
+use sibcheck_engine::{SearchPolicy, Shard};
 use sibcheck_simulator::{
     plans::{Plan, STRATA, Shape, Time},
     simulation::{Fault, FaultName, Outage},
@@ -18,7 +18,7 @@ pub(super) const FIRST_ROUNDS: u64 = 4;
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ScheduleRequest {
     /// That of the command, or of its small runs.
-    pub policy: Policy,
+    pub policy: SearchPolicy,
     /// The number of counted runs at each fault level; the last one applies to all that follow. Empty if only time limits them.
     pub runs: Vec<u64>,
     /// Which part of these runs is made.
@@ -128,8 +128,8 @@ mod tests {
             [SourceKind::Scenario, SourceKind::Race, SourceKind::Aimed]
                 .map(|kind| request.delay(kind))
         };
-        assert_eq!(delays(Policy::CHECK, true), [0, 0, 0]);
-        assert_eq!(delays(Policy::FUZZ, false), [0, 0, 8]);
-        assert_eq!(delays(Policy::FUZZ, true), [0, 8, 8]);
+        assert_eq!(delays(SearchPolicy::CHECK, true), [0, 0, 0]);
+        assert_eq!(delays(SearchPolicy::FUZZ, false), [0, 0, 8]);
+        assert_eq!(delays(SearchPolicy::FUZZ, true), [0, 8, 8]);
     }
 }

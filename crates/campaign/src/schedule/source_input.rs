@@ -1,7 +1,7 @@
 //! What a source gets in order to make its plans.
 
 use sibcheck_base::random::mixed;
-use sibcheck_engine::Policy;
+use sibcheck_engine::SearchPolicy;
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     simulation::{FaultName, Purpose, Random},
@@ -77,7 +77,11 @@ impl SourceInput<'_> {
 
 /// Leaves some faults out for half of the seeds of an open search, since faults hide each other (swarm testing). A check has
 /// fault levels instead, and the plans of built-in stores have mixes of their own.
-pub(super) fn with_mixed_faults(mut shape: Shape, policy: Policy, random: &mut Random) -> Shape {
+pub(super) fn with_mixed_faults(
+    mut shape: Shape,
+    policy: SearchPolicy,
+    random: &mut Random,
+) -> Shape {
     if policy.mixes_faults && shape.store.is_none() && random.below(2) == 0 {
         shape.faults.retain(|_| random.below(2) == 0);
     }
