@@ -4,17 +4,17 @@
 use std::{collections::BTreeMap, ops::ControlFlow, sync::Mutex};
 
 /// Decides what the pool runs. Its methods are called by one thread at a time.
-pub trait Schedule: Send {
+pub trait TaskSource: Send {
     /// The work of one worker.
     type Task;
     /// The result of a task.
-    type Trial: Send;
+    type Output: Send;
 
     /// The next task. A worker that gets none stops.
     fn next_task(&mut self) -> Option<Self::Task>;
 
     /// Takes the result of the earliest task that was not observed yet.
-    fn observe(&mut self, trial: Self::Trial);
+    fn observe(&mut self, output: Self::Output);
 }
 
 /// The number of processors.
@@ -22,37 +22,37 @@ pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Numbers the tasks of a schedule, and passes it their results in that order.
-struct Dispatcher<'s, S: Schedule> {
-    schedule: &'s mut S,
+/// Numbers the tasks of a task source, and passes it their results in that order.
+struct Dispatcher<'s, S: TaskSource> {
+    source: &'s mut S,
     started: u64,
     observed: u64,
     /// The results that wait for an earlier task, by the numbers of their tasks.
-    finished: BTreeMap<u64, S::Trial>,
+    finished: BTreeMap<u64, S::Output>,
 }
 
-impl<S: Schedule> Dispatcher<'_, S> {
+impl<S: TaskSource> Dispatcher<'_, S> {
     /// Takes the result of a worker's task, and returns its next task. Both have their numbers.
-    fn exchange(&mut self, result: Option<(u64, S::Trial)>) -> Option<(u64, S::Task)> {
+    fn exchange(&mut self, result: Option<(u64, S::Output)>) -> Option<(u64, S::Task)> {
         self.finished.extend(result);
         while let Some(result) = self.finished.remove(&self.observed) {
             self.observed += 1;
-            self.schedule.observe(result);
+            self.source.observe(result);
         }
-        let task = self.schedule.next_task()?;
+        let task = self.source.next_task()?;
         self.started += 1;
         Some((self.started - 1, task))
     }
 }
 
-/// Executes the tasks of a schedule, with a thread for each worker. The first worker gets the calling thread.
-pub fn run<S: Schedule, W: Send>(
-    schedule: &mut S,
+/// Executes the tasks of a task source, with a thread for each worker. The first worker gets the calling thread.
+pub fn run<S: TaskSource, W: Send>(
+    source: &mut S,
     workers: &mut [W],
-    execute: impl Fn(&mut W, S::Task) -> S::Trial + Sync,
+    execute: impl Fn(&mut W, S::Task) -> S::Output + Sync,
 ) {
     let dispatcher = Mutex::new(Dispatcher {
-        schedule,
+        source,
         started: 0,
         observed: 0,
         finished: BTreeMap::new(),
@@ -91,7 +91,7 @@ pub fn map<T, R: Send, W: Send>(
     list.results
 }
 
-/// The schedule of [`map`].
+/// The task source of [`map`].
 struct List<I, F, R> {
     /// `None` once `check` has ended it.
     tasks: Option<I>,
@@ -99,11 +99,11 @@ struct List<I, F, R> {
     results: Vec<R>,
 }
 
-impl<I: Iterator + Send, F: FnMut(&R) -> ControlFlow<()> + Send, R: Send> Schedule
+impl<I: Iterator + Send, F: FnMut(&R) -> ControlFlow<()> + Send, R: Send> TaskSource
     for List<I, F, R>
 {
     type Task = I::Item;
-    type Trial = R;
+    type Output = R;
 
     fn next_task(&mut self) -> Option<I::Item> {
         self.tasks.as_mut()?.next()

@@ -9,7 +9,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use sibcheck_engine::{
     Progress, ShouldStop,
-    pool::{self, Schedule},
+    pool::{self, TaskSource},
 };
 
 use crate::{
@@ -266,16 +266,16 @@ impl SeedSearch {
         let seed = self.seed;
         let queue = self.runs.clone();
         let confirmed = Arc::clone(&self.confirmed);
-        let mut schedule = UntilFinding {
+        let mut source = UntilFinding {
             search: self,
             queue,
             should_stop,
             end: None,
         };
-        pool::run(&mut schedule, machines, |machine, run| {
+        pool::run(&mut source, machines, |machine, run| {
             run_confirmed(machine, seed, run, &confirmed)
         });
-        schedule.end.transpose()
+        source.end.transpose()
     }
 
     fn count(&mut self, result: ScriptResult) -> Result<Option<ScriptFinding>, LibraryError> {
@@ -289,7 +289,7 @@ impl SeedSearch {
     }
 }
 
-/// The schedule of [`SeedSearch::next_finding`].
+/// The task source of [`SeedSearch::next_finding`].
 struct UntilFinding<'s> {
     search: &'s mut SeedSearch,
     /// The runs that have not started.
@@ -298,9 +298,9 @@ struct UntilFinding<'s> {
     end: Option<Result<ScriptFinding, LibraryError>>,
 }
 
-impl Schedule for UntilFinding<'_> {
+impl TaskSource for UntilFinding<'_> {
     type Task = u64;
-    type Trial = ScriptResult;
+    type Output = ScriptResult;
 
     fn next_task(&mut self) -> Option<u64> {
         if self.end.is_some() || (self.should_stop)() {

@@ -444,9 +444,9 @@ struct RunningQueue<'t, S: Subject> {
     costs: Vec<RunTime>,
 }
 
-impl<S: Subject> pool::Schedule for RunningQueue<'_, S> {
+impl<S: Subject> pool::TaskSource for RunningQueue<'_, S> {
     type Task = (Task, u64);
-    type Trial = TaskResult<S>;
+    type Output = TaskResult<S>;
 
     fn next_task(&mut self) -> Option<Self::Task> {
         let Campaign {
