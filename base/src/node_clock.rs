@@ -5,7 +5,7 @@
 //! offset, which also contains its jumps.
 
 /// A point in time or a duration, in nanoseconds of the run since it began.
-pub type Run = u64;
+pub type RunTimeNs = u64;
 
 /// The steady clock at the start of the run. It is well above zero, as on a machine that has been up for a
 /// while, because programs subtract durations from it.
@@ -39,7 +39,7 @@ pub struct Reading {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeClock {
     /// A time of the run, and the steady clock at that time.
-    run: Run,
+    run: RunTimeNs,
     steady: u64,
     /// How far the steady clock advances in a second of the run, in nanoseconds. Never 0.
     rate: u64,
@@ -110,7 +110,7 @@ impl NodeClock {
         self.wall_offset += i128::from(by);
     }
 
-    fn steady(&self, run: Run) -> u64 {
+    fn steady(&self, run: RunTimeNs) -> u64 {
         // Callers never ask for times before the last change of the rate.
         let passed = u128::from(run.saturating_sub(self.run));
         let moved = passed * u128::from(self.rate) / u128::from(SECOND);
@@ -119,7 +119,7 @@ impl NodeClock {
     }
 
     /// One of the clocks at time `run`.
-    pub fn shows(&self, kind: ClockKind, run: Run) -> u64 {
+    pub fn shows(&self, kind: ClockKind, run: RunTimeNs) -> u64 {
         let steady = self.steady(run);
         match kind {
             ClockKind::Steady => steady,
@@ -128,7 +128,7 @@ impl NodeClock {
     }
 
     /// The first time of the run at which the clock shows at least this reading. O(1).
-    pub fn when(&self, reading: Reading) -> Run {
+    pub fn when(&self, reading: Reading) -> RunTimeNs {
         let steady = match reading.kind {
             ClockKind::Steady => reading.ns,
             ClockKind::Wall => clamped(i128::from(reading.ns) - self.wall_offset),
@@ -139,12 +139,12 @@ impl NodeClock {
     }
 
     /// How long the clock must still run to show this reading, as measured by that clock.
-    pub fn lacks(&self, reading: Reading, run: Run) -> u64 {
+    pub fn lacks(&self, reading: Reading, run: RunTimeNs) -> u64 {
         reading.ns.saturating_sub(self.shows(reading.kind, run))
     }
 
     /// The reading of the steady clock after it has advanced by `span` from time `run`.
-    pub fn after(&self, run: Run, span: u64) -> Reading {
+    pub fn after(&self, run: RunTimeNs, span: u64) -> Reading {
         Reading {
             kind: ClockKind::Steady,
             ns: self.steady(run).saturating_add(span),
@@ -162,7 +162,7 @@ mod tests {
 
     use super::*;
 
-    fn clock(drift: i32, jump: i64, changed: Run) -> NodeClock {
+    fn clock(drift: i32, jump: i64, changed: RunTimeNs) -> NodeClock {
         let mut clock = NodeClock::default();
         clock.set_drift(changed, drift);
         clock.jump(jump);

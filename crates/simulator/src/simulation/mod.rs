@@ -32,7 +32,7 @@ pub use packets::Packets;
 pub use sibcheck_base::{
     disk::Disk,
     fault_name::FaultName,
-    node_clock::{ClockKind, NodeClock, Reading, Run, SECOND},
+    node_clock::{ClockKind, NodeClock, Reading, RunTimeNs, SECOND},
     random::{Purpose, Random},
     time::Nanos,
 };

@@ -21,7 +21,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::{node_clock::Run, outside};
+use sibcheck_base::{node_clock::RunTimeNs, outside};
 
 use crate::files::open_for_append;
 
@@ -50,7 +50,7 @@ impl Log {
     }
 
     /// Adds a line about the thread or timer with this number.
-    pub(super) fn write(&mut self, now: Run, number: u64, decision: fmt::Arguments<'_>) {
+    pub(super) fn write(&mut self, now: RunTimeNs, number: u64, decision: fmt::Arguments<'_>) {
         // A full disk must not change the run that is being examined.
         let _ = writeln!(self.0, "{now} #{number} {decision}");
     }

@@ -44,7 +44,7 @@ use std::{
 use nix::{errno::Errno, unistd::Pid};
 use rustix::process::{Pid as ProcessId, Signal, kill_process};
 use sibcheck_base::{
-    node_clock::{NodeClock, Run},
+    node_clock::{NodeClock, RunTimeNs},
     random::mixed,
 };
 
@@ -109,7 +109,7 @@ pub(crate) struct Tracer {
     wakeups: Wakeups,
     futexes: Futexes,
 
-    now: Run,
+    now: RunTimeNs,
     clock: NodeClock,
     clock_reads: ClockReads,
     /// The pages from which processes read the clock without a stop.

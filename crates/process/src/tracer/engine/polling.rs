@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_base::node_clock::{NodeClock, Run};
+use sibcheck_base::node_clock::{NodeClock, RunTimeNs};
 
 use super::timeout::Timeout;
 
@@ -19,7 +19,7 @@ const FREE_EVENT_POLLS: u32 = 5_000;
 
 /// Of the following polls, one in [`EVENT_POLLS_PER_PAUSE`] blocks for [`PAUSE`] nanoseconds.
 const EVENT_POLLS_PER_PAUSE: u32 = 1_000;
-const PAUSE: Run = 1_000_000;
+const PAUSE: RunTimeNs = 1_000_000;
 
 /// After this many, the loop is busy-polling.
 const MAX_EVENT_POLLS: u32 = 25_000;
@@ -29,7 +29,7 @@ const MAX_EVENT_POLLS_BEFORE_OUTPUT: u32 = 1_000_000;
 
 /// How long a poll of a busy-polling thread blocks, unless there is input. The thread may have work to do after the first
 /// one; each further empty poll blocks twice as long, up to [`MAX_BACKOFF_DOUBLINGS`] doublings.
-const INITIAL_BACKOFF: Run = 2_000_000;
+const INITIAL_BACKOFF: RunTimeNs = 2_000_000;
 const MAX_BACKOFF_DOUBLINGS: u32 = 4;
 
 /// The kind of call with which a thread polls.
@@ -109,7 +109,7 @@ pub(super) struct Polling {
 
 impl Polling {
     /// Counts a poll. Returns how long it has to block, if at all.
-    pub(super) fn on_poll(&mut self, kind: PollKind) -> Option<Run> {
+    pub(super) fn on_poll(&mut self, kind: PollKind) -> Option<RunTimeNs> {
         if self.selects >= MAX_SELECTS {
             self.empty_polls.get_or_insert(0);
         }

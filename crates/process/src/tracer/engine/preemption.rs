@@ -6,16 +6,16 @@
 //!
 //! Each client request allows at most one preemption, so a program that logs much is not slowed more than others.
 
-use sibcheck_base::{node_clock::Run, random::mixed};
+use sibcheck_base::{node_clock::RunTimeNs, random::mixed};
 
 use crate::Tracing;
 
 /// How long a preempted thread stays stopped, in nanoseconds. Go needs 3 ms to switch.
-pub(super) const DURATION: Run = 5_000_000;
+pub(super) const DURATION: RunTimeNs = 5_000_000;
 
 /// How long a reading of the clock takes once preemptions have begun, in nanoseconds. Handlers that run back to back would
 /// otherwise get equal timestamps, which they do not on a real machine.
-pub(super) const CLOCK_TICK: Run = 1_000;
+pub(super) const CLOCK_TICK: RunTimeNs = 1_000;
 
 /// The bounds for the number of writes up to the next preemption. A handler may write once, or log word by word.
 const DISTANCES: [u64; 4] = [3, 5, 9, 40];

@@ -20,7 +20,7 @@ use rustix::{
     process::{Pid, getpriority_process},
     thread::{CpuSet, sched_getcpu, sched_setaffinity},
 };
-use sibcheck_base::node_clock::Run;
+use sibcheck_base::node_clock::RunTimeNs;
 use sibcheck_ptrace::set_time_slice;
 
 use super::{Tracer, ignore_esrch, steps::BUSY_WAIT_STEP, thread::ThreadState};
@@ -204,7 +204,7 @@ impl Tracer {
 
     /// Whether a thread yields after it has read the clock. If that has advanced the time by a step since `before`, it reads in a
     /// loop and may be waiting for a queued thread, as a JVM does at a safepoint.
-    pub(super) fn yields_after_clock_read(&self, before: Run) -> bool {
+    pub(super) fn yields_after_clock_read(&self, before: RunTimeNs) -> bool {
         self.now >= before + BUSY_WAIT_STEP && !self.run_queue.is_empty()
     }
 

@@ -5,32 +5,32 @@
 //! then. So steps grow quickly during a start, and slowly afterwards. They are uneven, so that they lock to no loop's period.
 
 use sibcheck_base::{
-    node_clock::{Run, SECOND},
+    node_clock::{RunTimeNs, SECOND},
     random::mixed,
 };
 
 /// The step in nanoseconds for threads that yield in a loop. It does not grow.
-pub(super) const BUSY_WAIT_STEP: Run = 20_000;
+pub(super) const BUSY_WAIT_STEP: RunTimeNs = 20_000;
 
 /// By how much the longest step grows with each read, and its maximum, in nanoseconds.
-const GROWTH: Run = 10;
-const MAX_STEP: Run = 200_000;
+const GROWTH: RunTimeNs = 10;
+const MAX_STEP: RunTimeNs = 200_000;
 
 /// During a start, a step may also take a hundredth of those before it, until they add up to this time.
-const MAX_QUICK_TIME: Run = 3 * SECOND;
+const MAX_QUICK_TIME: RunTimeNs = 3 * SECOND;
 
 /// The steps since a program was last idle.
 #[derive(Debug, Default)]
 pub(super) struct Steps {
     count: u64,
-    total: Run,
+    total: RunTimeNs,
     /// The program has written a line.
     has_started: bool,
 }
 
 impl Steps {
     /// Draws the step for a read at this time.
-    pub(super) fn draw(&mut self, now: Run) -> Run {
+    pub(super) fn draw(&mut self, now: RunTimeNs) -> RunTimeNs {
         self.count += 1;
         let mut longest = MAX_STEP.min(self.count * GROWTH);
         if self.grow_quickly() {

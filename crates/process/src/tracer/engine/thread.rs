@@ -7,7 +7,7 @@ use std::{
     sync::OnceLock,
 };
 
-use sibcheck_base::node_clock::{NodeClock, Run};
+use sibcheck_base::node_clock::{NodeClock, RunTimeNs};
 
 use super::{
     ExitHandler,
@@ -38,7 +38,7 @@ pub(super) enum ThreadState {
     /// It is in the run queue at the entry of a syscall, which is handled in its next turn.
     Deferred,
     /// It is kept at the entry of a syscall until this time.
-    Held(Run),
+    Held(RunTimeNs),
 }
 
 /// What can end a wait, besides its timeout and a signal.
@@ -137,7 +137,7 @@ pub(super) struct Thread {
     pub(super) number: u64,
     state: ThreadState,
     /// The time under which it is listed in [`Threads::deadlines`].
-    deadline: Option<Run>,
+    deadline: Option<RunTimeNs>,
     pub(super) interrupted_wait: Option<InterruptedWait>,
     /// The signal that it gets when it is resumed, or 0.
     pub(super) signal: i32,
@@ -227,7 +227,7 @@ impl Thread {
 pub(super) struct Threads {
     by_id: BTreeMap<i32, Thread>,
     /// The time, number and id of each thread that is held or in a timed wait.
-    deadlines: BTreeSet<(Run, u64, i32)>,
+    deadlines: BTreeSet<(RunTimeNs, u64, i32)>,
 }
 
 impl Deref for Threads {
@@ -294,7 +294,7 @@ impl Threads {
     }
 
     /// The time, number and id of the thread that is due first.
-    pub(super) fn next_deadline(&self) -> Option<(Run, u64, i32)> {
+    pub(super) fn next_deadline(&self) -> Option<(RunTimeNs, u64, i32)> {
         self.deadlines.first().copied()
     }
 

@@ -7,7 +7,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use sibcheck_base::node_clock::{ClockKind, NodeClock, Run};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, RunTimeNs};
 
 use super::{
     Tracer, ignore_esrch, preemption,
@@ -32,7 +32,7 @@ const VDSO_READ_REFILL: u32 = 20;
 
 /// How long after its deadline a wait times out or a timer fires, in nanoseconds. A real clock has always passed the
 /// deadline by then, and some runtimes wait again until it has.
-const TIMER_SLACK: Run = 1_000;
+const TIMER_SLACK: RunTimeNs = 1_000;
 
 /// How a program has read its clock.
 #[derive(Debug, Default)]
@@ -82,12 +82,12 @@ enum Expiry {
 
 impl Tracer {
     /// Returns the current virtual time of this node.
-    pub(crate) fn now(&self) -> Run {
+    pub(crate) fn now(&self) -> RunTimeNs {
         self.now
     }
 
     /// Advances the time to `now`, unless that is earlier.
-    pub(crate) fn advance_to(&mut self, now: Run) {
+    pub(crate) fn advance_to(&mut self, now: RunTimeNs) {
         if now > self.now {
             self.now = now;
             self.update_pages(READ_BUDGET);
@@ -264,7 +264,7 @@ impl Tracer {
     }
 
     /// Advances the time because a thread is CPU-bound.
-    pub(crate) fn advance_for_cpu_time(&mut self, by: Run) -> io::Result<()> {
+    pub(crate) fn advance_for_cpu_time(&mut self, by: RunTimeNs) -> io::Result<()> {
         self.wakeups.require_scan();
         self.handle_stops()?;
         // It may be spinning until a queued thread goes on.
@@ -276,7 +276,7 @@ impl Tracer {
     }
 
     /// Advances the time while the program runs, and fires everything that is due.
-    pub(super) fn advance_and_fire(&mut self, by: Run) -> io::Result<()> {
+    pub(super) fn advance_and_fire(&mut self, by: RunTimeNs) -> io::Result<()> {
         // A thread may be spinning on a lock of the preempted one, which takes much real time.
         if self
             .threads
@@ -293,11 +293,11 @@ impl Tracer {
     }
 
     /// Returns when the next timer or wait expires, but not before the current time. O(timers).
-    pub(crate) fn due(&self) -> Option<Run> {
+    pub(crate) fn due(&self) -> Option<RunTimeNs> {
         self.next_expiry().map(|(when, _, _)| when.max(self.now))
     }
 
-    fn next_expiry(&self) -> Option<(Run, u64, Expiry)> {
+    fn next_expiry(&self) -> Option<(RunTimeNs, u64, Expiry)> {
         let thread = self
             .threads
             .next_deadline()

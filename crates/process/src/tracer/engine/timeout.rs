@@ -5,7 +5,7 @@
 //! registers whose timeout was removed are restored, since programs may rely on them.
 
 use nix::errno::Errno;
-use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, RunTimeNs};
 
 use super::{
     memory::{Memory, TimeValue},
@@ -26,7 +26,7 @@ const MAX_SHORT_SLEEP: u64 = 10_000_000;
 pub(super) struct Timeout {
     pub(super) deadline: Reading,
     /// When the wait began.
-    pub(super) started: Run,
+    pub(super) started: RunTimeNs,
     pub(super) kind: WaitKind,
     /// The syscall as the program made it.
     pub(super) syscall: Syscall,
@@ -66,7 +66,7 @@ pub(super) fn clock_kind(clock: u64) -> ClockKind {
 
 impl Timeout {
     /// The time of the run at which it expires.
-    pub(super) fn when(&self, clock: &NodeClock) -> Run {
+    pub(super) fn when(&self, clock: &NodeClock) -> RunTimeNs {
         clock.when(self.deadline).max(self.started)
     }
 
@@ -83,7 +83,7 @@ impl Timeout {
         registers: &mut Registers,
         memory: Memory,
         clock: &NodeClock,
-        now: Run,
+        now: RunTimeNs,
         timed_out: bool,
     ) -> Option<InterruptedWait> {
         let result = registers.result();

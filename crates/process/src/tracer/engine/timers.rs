@@ -11,7 +11,7 @@ use std::{
 use nix::errno::Errno;
 use rustix::process::{Pid, Signal, kill_process};
 
-use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, RunTimeNs};
 use sibcheck_ptrace::signal_of_timer;
 
 use super::{device::Device, memory::Memory};
@@ -130,7 +130,7 @@ pub(super) struct Setting {
 
 impl Timers {
     /// Returns the timer that expires first: the time, its position in the creation order, and its id.
-    pub(super) fn next_expiry(&self, clock: &NodeClock) -> Option<(Run, u64, TimerId)> {
+    pub(super) fn next_expiry(&self, clock: &NodeClock) -> Option<(RunTimeNs, u64, TimerId)> {
         let armed = self.by_id.iter().filter_map(|((process, key), timer)| {
             Some((clock.when(timer.due?), timer.order, TimerId(*process, *key)))
         });
@@ -144,7 +144,12 @@ impl Timers {
 
     /// Fires a timer. A periodic one is rearmed for its first expiry in the future: overruns are coalesced, as with
     /// signals.
-    pub(super) fn fire(&mut self, TimerId(process, key): TimerId, clock: &NodeClock, now: Run) {
+    pub(super) fn fire(
+        &mut self,
+        TimerId(process, key): TimerId,
+        clock: &NodeClock,
+        now: RunTimeNs,
+    ) {
         let Some(timer) = self.by_id.get_mut(&(process, key)) else {
             return;
         };
@@ -274,7 +279,7 @@ impl Timers {
         &self,
         TimerId(owner, key): TimerId,
         clock: &NodeClock,
-        now: Run,
+        now: RunTimeNs,
     ) -> Setting {
         self.by_id
             .get(&(owner, key))

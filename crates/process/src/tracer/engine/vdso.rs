@@ -30,7 +30,7 @@ use std::{
     sync::atomic::Ordering::Relaxed,
 };
 
-use sibcheck_base::node_clock::{ClockKind, NodeClock, Run, SECOND};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, RunTimeNs, SECOND};
 use sibcheck_ptrace::SharedWords;
 
 use super::{
@@ -110,7 +110,7 @@ impl ClockPage {
     }
 
     /// Writes the current time and the read budget to the page.
-    pub(super) fn update(&self, clock: &NodeClock, now: Run, read_budget: u32) {
+    pub(super) fn update(&self, clock: &NodeClock, now: RunTimeNs, read_budget: u32) {
         let [steady, wall] =
             [ClockKind::Steady, ClockKind::Wall].map(|kind| clock.shows(kind, now));
         let words = [

@@ -8,7 +8,7 @@
 
 use std::{collections::BTreeMap, fs, io, os::unix::fs::MetadataExt, path::Path};
 
-use sibcheck_base::{node_clock::Run, random::mixed};
+use sibcheck_base::{node_clock::RunTimeNs, random::mixed};
 
 use super::{Tracer, descriptors, scheduling::Switch, storage::SyncId, thread::ThreadState};
 use crate::Tracing;
@@ -20,7 +20,7 @@ pub(super) struct Work {
     /// The threads whose current call has drawn its duration, with the sync that it has begun.
     in_flight: BTreeMap<i32, Option<SyncId>>,
     /// The latest end of the current busy period.
-    busy_until: Option<Run>,
+    busy_until: Option<RunTimeNs>,
     /// No call takes time for the moment.
     is_instant: bool,
     /// The device and inode of the program's stderr.
@@ -83,9 +83,9 @@ impl Tracer {
     pub(super) fn begin_work(
         &mut self,
         tid: i32,
-        longest: Run,
+        longest: RunTimeNs,
         sync: Option<SyncId>,
-    ) -> Option<Run> {
+    ) -> Option<RunTimeNs> {
         let work = &mut self.work;
         if work.has_begun(tid) {
             return None;

@@ -3,7 +3,7 @@
 //! An error counts the same operations as a crash point. From its own on, it strikes the first one that can have it.
 
 use nix::errno::Errno;
-use sibcheck_base::{disk_error::DiskError, node_clock::Run};
+use sibcheck_base::{disk_error::DiskError, node_clock::RunTimeNs};
 
 use super::{
     super::{Tracer, scheduling::Switch, thread::ThreadState},
@@ -17,7 +17,7 @@ use super::{
 use crate::{DiskReport, PlannedError};
 
 /// The time of a call that finds the disk full, so that a loop of retries comes to an end.
-const FAILED_CALL_TIME: Run = 1_000_000;
+const FAILED_CALL_TIME: RunTimeNs = 1_000_000;
 
 /// The most distinct calls that are reported of a full disk.
 const MAX_REFUSED: usize = 4;
@@ -27,7 +27,7 @@ const MAX_REFUSED: usize = 4;
 pub(in super::super) struct FailingDisk {
     /// The error that has not struck yet. Its `nth` counts down.
     planned: Option<PlannedError>,
-    full_until: Run,
+    full_until: RunTimeNs,
     /// A write has filled the disk, and no call has failed yet. The next one does, however long that write has taken.
     has_just_filled: bool,
     pub(super) sync_errors: SyncErrors,
@@ -49,7 +49,7 @@ pub(super) enum FileFault {
     /// This shorter write is executed in its place.
     Short(ShortWrite),
     /// It is handled again at this time.
-    Stall(Run),
+    Stall(RunTimeNs),
 }
 
 /// The operations that can fail.

@@ -36,7 +36,7 @@ use std::{
 };
 
 use nix::{errno::Errno, libc, sys::ptrace, unistd::Pid};
-use sibcheck_base::node_clock::{Reading, Run};
+use sibcheck_base::node_clock::{Reading, RunTimeNs};
 
 use super::{
     SYSCALLS_32_BIT, Tracer,
@@ -104,7 +104,7 @@ enum EntryAction {
     /// The kernel executes this syscall in its place, and the handler looks at the result.
     Inspect(Syscall, ExitHandler),
     /// It is handled again at this time.
-    Hold(Run),
+    Hold(RunTimeNs),
     /// It is handled again once the threads that were woken have stopped.
     Defer,
     /// The program is killed.
