@@ -252,7 +252,7 @@ impl SavedCase {
     ) -> Result<CaseVerdict, CorpusError> {
         match self.kind {
             CaseKind::Plan => {
-                let text = self.text(files::Kind::Plan)?;
+                let text = self.text(files::FileKind::Plan)?;
                 if Script::read(&text).is_ok() {
                     return Err(self.malformed(&"it is a script for a library; add --library FILE"));
                 }
@@ -262,9 +262,11 @@ impl SavedCase {
                 self.check_plan(&text, runner)
             }
             CaseKind::History => self.check_history(),
-            CaseKind::Conformance => self.check_conformance_case(&self.text(files::Kind::Case)?),
+            CaseKind::Conformance => {
+                self.check_conformance_case(&self.text(files::FileKind::Case)?)
+            }
             CaseKind::Fuzz(target) => {
-                let bytes = files::read(&self.path, files::Kind::FuzzInput);
+                let bytes = files::read(&self.path, files::FileKind::FuzzInput);
                 let bytes = bytes.map_err(|error| self.unreadable(error))?;
                 Ok(check_fuzz_input(target, &bytes))
             }
@@ -291,7 +293,7 @@ impl SavedCase {
         }
     }
 
-    fn text(&self, kind: files::Kind) -> Result<String, CorpusError> {
+    fn text(&self, kind: files::FileKind) -> Result<String, CorpusError> {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 

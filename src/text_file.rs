@@ -5,7 +5,7 @@ use std::{
     path::Path,
 };
 
-use sibcheck_base::files::{Kind, read, read_whole};
+use sibcheck_base::files::{FileKind, read, read_whole};
 use sibcheck_importers::import::{self, ImportError};
 
 /// How files begin that an editor saved with a byte-order mark or as UTF-16, and those that gzip has packed.
@@ -16,7 +16,7 @@ const MARKS: [&[u8]; 4] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff", b"\x1f\x8b
 /// # Errors
 ///
 /// As [`read`], and when it is not UTF-8.
-pub(crate) fn read_text(path: &Path, kind: Kind) -> io::Result<String> {
+pub(crate) fn read_text(path: &Path, kind: FileKind) -> io::Result<String> {
     let mut text = read(path, kind)?;
     if MARKS.iter().any(|mark| text.starts_with(mark)) {
         let opened = import::open(&text[..]).map_err(|error| match error {
@@ -41,15 +41,15 @@ mod tests {
         let folder = Temporary::new("test").unwrap();
         let path = folder.path().join("dialect");
         fs::write(&path, vec![b'#'; 1 << 20]).unwrap();
-        assert_eq!(read_text(&path, Kind::Dialect).unwrap().len(), 1 << 20);
+        assert_eq!(read_text(&path, FileKind::Dialect).unwrap().len(), 1 << 20);
         fs::write(&path, vec![b'#'; (1 << 20) + 1]).unwrap();
-        assert!(read_text(&path, Kind::Dialect).is_err());
+        assert!(read_text(&path, FileKind::Dialect).is_err());
         fs::write(&path, [b'a', 0xff]).unwrap();
-        let error = read_text(&path, Kind::Dialect).unwrap_err();
+        let error = read_text(&path, FileKind::Dialect).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::InvalidData);
         for marked in [&b"\xef\xbb\xbfa"[..], b"\xff\xfea\0", b"\xfe\xff\0a"] {
             fs::write(&path, marked).unwrap();
-            assert_eq!(read_text(&path, Kind::Dialect).unwrap(), "a");
+            assert_eq!(read_text(&path, FileKind::Dialect).unwrap(), "a");
         }
     }
 }

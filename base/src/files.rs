@@ -14,7 +14,7 @@ use tempfile::{Builder, NamedTempFile};
 
 /// The kind of a file that is read as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum FileKind {
     /// The description of a dialect.
     Dialect,
     /// The list of programs for saved plans.
@@ -29,7 +29,7 @@ pub enum Kind {
     Report,
 }
 
-impl Kind {
+impl FileKind {
     /// The size limit in bytes, far above any realistic file.
     pub const fn max_bytes(self) -> u64 {
         match self {
@@ -56,7 +56,7 @@ impl Kind {
 /// # Errors
 ///
 /// When the file cannot be read, or exceeds the size limit of its kind, which the message then names.
-pub fn read(path: &Path, kind: Kind) -> io::Result<Vec<u8>> {
+pub fn read(path: &Path, kind: FileKind) -> io::Result<Vec<u8>> {
     read_whole(File::open(path)?, kind)
 }
 
@@ -65,7 +65,7 @@ pub fn read(path: &Path, kind: Kind) -> io::Result<Vec<u8>> {
 /// # Errors
 ///
 /// As [`read`].
-pub fn read_whole(input: impl Read, kind: Kind) -> io::Result<Vec<u8>> {
+pub fn read_whole(input: impl Read, kind: FileKind) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let max_bytes = kind.max_bytes();
     input.take(max_bytes + 1).read_to_end(&mut bytes)?;
@@ -295,7 +295,7 @@ mod tests {
         if !zero.exists() {
             return;
         }
-        let error = read(zero, Kind::Dialect).unwrap_err().to_string();
+        let error = read(zero, FileKind::Dialect).unwrap_err().to_string();
         assert!(error.contains("1048576 bytes"), "{error}");
     }
 

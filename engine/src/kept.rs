@@ -33,7 +33,8 @@ impl KeptCase {
     ///
     /// When its mark cannot be read.
     pub fn at(path: PathBuf) -> io::Result<Self> {
-        let known = match files::read(&path.with_extension(KNOWN_EXTENSION), files::Kind::Case) {
+        let known = match files::read(&path.with_extension(KNOWN_EXTENSION), files::FileKind::Case)
+        {
             Ok(label) => Some(
                 String::from_utf8_lossy(&label)
                     .trim_start_matches('\u{feff}')

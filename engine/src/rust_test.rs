@@ -119,7 +119,8 @@ fn file_name(name: &str) -> String {
 ///
 /// When the file cannot be read.
 pub fn read_case(path: &Path) -> Result<String, String> {
-    let bytes = files::read(path, files::Kind::Plan).map_err(|error| unreadable(path, error))?;
+    let bytes =
+        files::read(path, files::FileKind::Plan).map_err(|error| unreadable(path, error))?;
     Ok(String::from_utf8_lossy(&bytes)
         .trim_start_matches('\u{feff}')
         .to_owned())

@@ -97,7 +97,7 @@ fn read(file: &Path, line: &CommandLine) -> Result<(String, Case), Failure> {
     let name = outside::path(file).to_string();
 
     let hint = bin::hint(&line.words, &name).map_or_else(String::new, |hint| format!("; {hint}"));
-    let text = crate::text_file::read_text(file, files::Kind::Case).map_err(|error| {
+    let text = crate::text_file::read_text(file, files::FileKind::Case).map_err(|error| {
         let message = format!("failed to read {name}: {error}{hint}");
         Failure::reading(&error, message)
     })?;

@@ -144,8 +144,9 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
 
 /// The adapter that the folder of a finding's script names, if it is found from here.
 fn adapter_of(script: &Path) -> Option<PathBuf> {
-    let text = crate::text_file::read_text(&script.with_file_name(ADAPTER_FILE), files::Kind::Case)
-        .ok()?;
+    let text =
+        crate::text_file::read_text(&script.with_file_name(ADAPTER_FILE), files::FileKind::Case)
+            .ok()?;
     Path::new(text.lines().next()?).canonicalize().ok()
 }
 
@@ -210,8 +211,8 @@ fn case_files(path: &Path) -> Vec<PathBuf> {
 
 /// The verdict beside a plan, or null.
 fn verdict_of(plan: &Path) -> Json {
-    let text =
-        files::read(&plan.with_file_name(VERDICT_FILE), files::Kind::Report).unwrap_or_default();
+    let text = files::read(&plan.with_file_name(VERDICT_FILE), files::FileKind::Report)
+        .unwrap_or_default();
     serde_json::from_slice(&text).unwrap_or_default()
 }
 
@@ -408,7 +409,7 @@ fn holds(path: &Path, text: &str) -> bool {
         case.as_object_mut()?.remove("origin");
         Some(case)
     };
-    crate::text_file::read_text(path, files::Kind::Plan)
+    crate::text_file::read_text(path, files::FileKind::Plan)
         .is_ok_and(|kept| parse(&kept) == parse(text))
 }
 

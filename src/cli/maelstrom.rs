@@ -373,7 +373,7 @@ impl Arguments {
             return Ok((count, "n0".to_owned()));
         }
         let file = self.nodes_file.as_deref().map(|file| {
-            crate::text_file::read_text(file, files::Kind::Programs).map_err(|error| {
+            crate::text_file::read_text(file, files::FileKind::Programs).map_err(|error| {
                 Failure::reading(
                     &error,
                     format!("--nodes-file {}: {error}", outside::path(file)),

@@ -252,12 +252,13 @@ impl Selection {
 
     /// Reads all entries of a file, or that of `--program`.
     fn read(&self, path: &Path) -> Result<Vec<Profile>, Failure> {
-        let text = crate::text_file::read_text(path, files::Kind::Programs).map_err(|error| {
-            Failure::reading(
-                &error,
-                format!("failed to read {}: {error}", outside::path(path)),
-            )
-        })?;
+        let text =
+            crate::text_file::read_text(path, files::FileKind::Programs).map_err(|error| {
+                Failure::reading(
+                    &error,
+                    format!("failed to read {}: {error}", outside::path(path)),
+                )
+            })?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut profiles = profile::parse(&text, folder, values::dialect)
             .map_err(|error| refusal(path, &error.to_string()))?;

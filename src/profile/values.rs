@@ -177,7 +177,7 @@ pub(crate) fn dialect(given: &str, folder: &Path) -> Result<NamedDialect, String
     }
     let path = folder.join(given);
     let name = path.to_string_lossy().into_owned();
-    let text = crate::text_file::read_text(&path, files::Kind::Dialect)
+    let text = crate::text_file::read_text(&path, files::FileKind::Dialect)
         .map_err(|error| format!("failed to read {}: {error}", Outside(&name)))?;
     let dialect =
         Dialect::from_toml(&text).map_err(|error| format!("{}: {error}", Outside(&name)))?;

@@ -10,7 +10,7 @@ use std::{
 };
 
 use sibcheck_base::{
-    files::{self, Kind},
+    files::{self, FileKind},
     outside,
     random::stable_hash,
     sorting::Order,
@@ -126,7 +126,7 @@ impl Iterator for PoolFolder {
     fn next(&mut self) -> Option<Self::Item> {
         let path = self.unread.pop()?;
         let text =
-            crate::text_file::read_text(&path, Kind::Plan).map_err(|error| error.to_string());
+            crate::text_file::read_text(&path, FileKind::Plan).map_err(|error| error.to_string());
         let why = match text.and_then(|text| Plan::read(&text).map_err(|error| error.to_string())) {
             Ok(plan) if plan.store == self.store && plan.program == self.dialect => {
                 return Some(Ok(plan));

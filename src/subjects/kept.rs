@@ -15,7 +15,7 @@ pub(crate) const ORIGINAL_PLAN_FILE: &str = "original-plan.json";
 /// Reads a plan.
 pub(crate) fn read_plan(path: &Path) -> Result<(String, Plan), Failure> {
     let source = outside::path(path);
-    let text = crate::text_file::read_text(path, files::Kind::Plan)
+    let text = crate::text_file::read_text(path, files::FileKind::Plan)
         .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
     let plan = Plan::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
     Ok((text, plan))
@@ -36,7 +36,7 @@ pub(crate) fn original_of(plan: &Path) -> PathBuf {
 
 /// Reads a kept plan with its original. Returns `None` for a file of another kind.
 pub(crate) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
-    let text = crate::text_file::read_text(&case.path, files::Kind::Plan);
+    let text = crate::text_file::read_text(&case.path, files::FileKind::Plan);
     if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
         return Ok(None);
     }

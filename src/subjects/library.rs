@@ -199,7 +199,7 @@ pub(crate) fn to_failure(adapter: &Adapter, error: &LibraryError) -> Failure {
 /// Reads a saved script.
 pub(crate) fn read_script(path: &Path) -> Result<Script, Failure> {
     let file = outside::path(path);
-    let text = crate::text_file::read_text(path, files::Kind::Plan)
+    let text = crate::text_file::read_text(path, files::FileKind::Plan)
         .map_err(|error| Failure::reading(&error, format!("failed to read {file}: {error}")))?;
     if !Script::is_in(&text) {
         return Err(Failure::usage(format!(

@@ -121,9 +121,10 @@ impl Programs {
                 outside::path(path)
             ))
         };
-        let text = crate::text_file::read_text(path, files::Kind::Programs).map_err(|error| {
-            Failure::reading(&error, format!("{}: {error}", outside::path(path)))
-        })?;
+        let text =
+            crate::text_file::read_text(path, files::FileKind::Programs).map_err(|error| {
+                Failure::reading(&error, format!("{}: {error}", outside::path(path)))
+            })?;
         let commands: BTreeMap<PathBuf, String> =
             toml::from_str(&text).map_err(|error| usage_error(&error))?;
         let beside = path.parent().unwrap_or(Path::new(""));

@@ -81,7 +81,7 @@ impl StandaloneTest {
         let passes = || io::Error::other("the calls did not fail in the same way outside sibcheck");
         let contract = machine.contract().clone();
         let (calls, earlier) = needed_calls(finding, &contract, machine);
-        let source = files::read(&adapter.path, files::Kind::Plan)?;
+        let source = files::read(&adapter.path, files::FileKind::Plan)?;
         machine.seed(finding.script.seed);
         let case = TestInput {
             finding,

@@ -102,7 +102,7 @@ impl Builder<'_> {
             .collect();
         if let Some(version) = version {
             let constraint = format!("//go:build go1.{version}");
-            let text = files::read(self.source, files::Kind::Plan).map_err(machine)?;
+            let text = files::read(self.source, files::FileKind::Plan).map_err(machine)?;
             let text = String::from_utf8_lossy(&text)
                 .trim_start_matches('\u{feff}')
                 .replacen("//go:build", "//", 1)

@@ -85,7 +85,7 @@ impl Toolchain {
 
 /// The lines of a source file, without their indentation; none if it cannot be read.
 fn lines_of(path: &Path) -> Vec<String> {
-    let text = files::read(path, files::Kind::Plan).unwrap_or_default();
+    let text = files::read(path, files::FileKind::Plan).unwrap_or_default();
     String::from_utf8_lossy(&text)
         .lines()
         .map(|line| line.trim().to_owned())

@@ -31,8 +31,9 @@ impl Dependency {
             .nth(2)
             .into_iter()
             .chain(source.ancestors());
-        let mut records = roots
-            .filter_map(|root| read_text(&root.join(".crates.toml"), files::Kind::Programs).ok());
+        let mut records = roots.filter_map(|root| {
+            read_text(&root.join(".crates.toml"), files::FileKind::Programs).ok()
+        });
         // Cargo marks the folders of its cache.
         let is_own = || {
             source.join("Cargo.toml").exists()

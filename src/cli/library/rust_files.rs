@@ -74,7 +74,7 @@ fn create(path: &Path, text: &str) -> Result<(), Failure> {
 /// The text and the tables of a `Cargo.toml`.
 fn read_manifest(path: &Path) -> Result<(String, toml::Table), Failure> {
     let file = outside::path(path);
-    let text = crate::text_file::read_text(path, files::Kind::Programs).map_err(|error| {
+    let text = crate::text_file::read_text(path, files::FileKind::Programs).map_err(|error| {
         Failure::reading(
             &error,
             format!("failed to read {file}: {error}; run this in the folder of your package"),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::Value as Json;
-use sibcheck_base::{files::Kind, outside};
+use sibcheck_base::{files::FileKind, outside};
 use sibcheck_reports as reports;
 
 use super::{Exit, Failure, output};
@@ -38,7 +38,7 @@ pub(super) struct Arguments {
 pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
     let read = |path: &PathBuf| {
         let name = outside::path(path);
-        let text = crate::text_file::read_text(path, Kind::Report).map_err(|error| {
+        let text = crate::text_file::read_text(path, FileKind::Report).map_err(|error| {
             Failure::reading(
                 &error,
                 format!("failed to read {name}: {error}; give the report file of each shard"),

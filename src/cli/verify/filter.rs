@@ -84,7 +84,7 @@ impl Filter {
     /// Compiles the value of `--map`: a filter, or `@` and the path of a file with one.
     pub(super) fn new(given: &str) -> Result<Self, Failure> {
         let code = match given.strip_prefix('@') {
-            Some(path) => read_text(Path::new(path), files::Kind::Case).map_err(|error| {
+            Some(path) => read_text(Path::new(path), files::FileKind::Case).map_err(|error| {
                 Failure::reading(
                     &error,
                     format!("--map: failed to read {}: {error}", Outside(path)),
