@@ -137,10 +137,8 @@ impl LibraryCheck {
             .map_err(LibraryProblem::unknown)?
             .unwrap_or(self.seed);
         let not_checked = self.library.contract().not_checked().join(", ");
-        let (search, rule) = (
-            SeedSearch::new(seed, 0..runs),
-            StopRule::until_finding(Interrupt::default()),
-        );
+        let search = SeedSearch::new(seed, 0..runs);
+        let rule = StopRule::until_finding(Interrupt::default());
         let mut scripts = Scripts::new(
             vec![self.library],
             search,

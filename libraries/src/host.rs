@@ -404,7 +404,8 @@ impl Machine for Host {
     ) -> Result<Execution, LibraryError> {
         self.process
             .take_if(|process| process.started.elapsed() > LIFETIME);
-        let (seed, mut exit) = (self.seed.take(), None);
+        let seed = self.seed.take();
+        let mut exit = None;
         if !expects_hang {
             let execution = self.run(calls, seed, false, self.adapter.timeout)?;
             match execution.crash {

@@ -194,7 +194,8 @@ pub(crate) fn check_bytes(
     bytes: &[u8],
 ) -> Result<Option<ScriptFinding>, LibraryError> {
     let size = Size::of_input(bytes);
-    let (contract, mut bytes) = (machine.contract().clone(), bytes.iter());
+    let contract = machine.contract().clone();
+    let mut bytes = bytes.iter();
     contract.validate().map_err(LibraryError::Adapter)?;
     let choose = &mut |bound: usize| {
         let taken = bytes

@@ -106,7 +106,8 @@ impl<M, F> Scripts<M, F> {
 
     /// Tells when shrinking that begins now has to end.
     fn shrink_limit(&self) -> impl Fn() -> bool + use<M, F> {
-        let (interrupt, began) = (self.rule.interrupt.clone(), Stopwatch::start());
+        let interrupt = self.rule.interrupt.clone();
+        let began = Stopwatch::start();
         let limit = self.shrink_for.unwrap_or(ScriptFinding::SHRINK_TIME);
         move || interrupt.is_raised() || began.elapsed() >= limit
     }
@@ -154,13 +155,16 @@ impl<M: Machine + Send, F: Frontend<M>> Target for Scripts<M, F> {
         self.frontend
             .on_failure(&finding, kept, self.search.statistics.scripts);
         self.has_hung |= finding.is_hang();
-        let (is_late, machine) = (self.shrink_limit(), &mut self.machines[0]);
+        let is_late = self.shrink_limit();
+        let machine = &mut self.machines[0];
         let finding = finding.shrunk(machine, &|| kept.is_some() || is_late());
         self.frontend.finding(finding, kept, machine)
     }
 
     fn add_variant(&mut self, saved: &mut F::Finding, finding: ScriptFinding) -> u64 {
-        let (is_late, rule, attempts) = (self.shrink_limit(), &self.rule, Cell::new(0));
+        let is_late = self.shrink_limit();
+        let rule = &self.rule;
+        let attempts = Cell::new(0);
         let is_over = || {
             attempts.update(|attempts| attempts + 1);
             is_late() || rule.is_over()

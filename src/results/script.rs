@@ -31,7 +31,8 @@ impl SavedFinding {
         observer: &dyn Observer,
     ) -> Self {
         let adapter = &library.adapter;
-        let (path, language) = (adapter.path.to_string_lossy(), Language::of(&adapter.path));
+        let path = adapter.path.to_string_lossy();
+        let language = Language::of(&adapter.path);
 
         finding.measure_repeats(host);
         if let Some(language) = language {

@@ -40,7 +40,8 @@ pub(crate) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
     if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
         return Ok(None);
     }
-    let (plan, path) = (read_plan(&case.path)?.1, original_of(&case.path));
+    let plan = read_plan(&case.path)?.1;
+    let path = original_of(&case.path);
     let original = path
         .exists()
         .then(|| read_plan(&path))

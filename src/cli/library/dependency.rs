@@ -22,10 +22,8 @@ pub(super) enum Dependency {
 
 impl Dependency {
     pub(super) fn find() -> Self {
-        let (source, program) = (
-            Path::new(SOURCE_FOLDER),
-            env::current_exe().unwrap_or_default(),
-        );
+        let source = Path::new(SOURCE_FOLDER);
+        let program = env::current_exe().unwrap_or_default();
         let roots = program
             .ancestors()
             .nth(2)

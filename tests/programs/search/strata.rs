@@ -195,7 +195,8 @@ fn ahead(wait: u64, relay: bool) -> u64 {
         key: 0,
         act: act.into(),
     };
-    let (last, blind) = (ContextChoice::LastWrite, ContextChoice::Blind);
+    let last = ContextChoice::LastWrite;
+    let blind = ContextChoice::Blind;
     let write = |value, context| Act::Write { value, context };
     plan.clients = vec![vec![
         step(0, 0, write(0, blind)),

@@ -202,7 +202,11 @@ pub(super) fn dot_discipline(input: &CheckInput<'_, '_>, found: &mut Findings) {
         if clocks.has_row(number) && clocks.holds_dot(number, number) {
             found.violated(|| (vec![write.id], Finding::DotInOwnPast { write: write.id }));
         }
-        let acknowledged = write.completed.filter(|_| write.acknowledged());
+        let acknowledged = if write.acknowledged() {
+            write.completed
+        } else {
+            None
+        };
         let times = (write.invoked, acknowledged.unwrap_or(TimeNs::MAX));
         if let Some(earlier) = growth.take(number, times, dot) {
             let earlier = view.writes[earlier].id;

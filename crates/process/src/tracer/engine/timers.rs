@@ -153,8 +153,10 @@ impl Timers {
         let Some(timer) = self.by_id.get_mut(&(process, key)) else {
             return;
         };
-        let (interval, mut steps) = (timer.interval, 1);
-        timer.due = timer.due.filter(|_| interval > 0).map(|due| {
+        let interval = timer.interval;
+        let mut steps = 1;
+        let repeating = if interval > 0 { timer.due } else { None };
+        timer.due = repeating.map(|due| {
             let overdue = clock.shows(due.kind, now).saturating_sub(due.ns);
             steps = (overdue / interval).saturating_add(1);
             Reading {
