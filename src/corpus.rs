@@ -231,7 +231,7 @@ impl SavedCase {
     ///
     /// When the file cannot be read or does not match its kind, or when a program is needed and is missing or
     /// fails.
-    pub fn judge(&self, program: Option<&Program>) -> Result<CaseVerdict, CorpusError> {
+    pub fn check(&self, program: Option<&Program>) -> Result<CaseVerdict, CorpusError> {
         let program = &|_: &mut _| program.cloned();
         let result = self.check_with(&mut PlanRunner {
             program,
@@ -245,7 +245,7 @@ impl SavedCase {
         })
     }
 
-    /// Like [`SavedCase::judge`], with a program that depends on the plan.
+    /// Like [`SavedCase::check`], with a program that depends on the plan.
     pub(crate) fn check_with(
         &self,
         runner: &mut PlanRunner<'_>,

@@ -78,7 +78,7 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// Imports and checks a file, and checks that all messages are harmless. Returns `None` if nothing could be
+/// Imports and checks a file, and asserts that all messages are harmless. Returns `None` if nothing could be
 /// checked.
 fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
     let Imported {

@@ -91,7 +91,7 @@ impl RunRecorder<'_> {
                 path: path.with_file_name(HISTORY_FILE),
                 kind: CaseKind::History,
             };
-            if let Some(saved) = saved.judge(None).ok().and_then(|saved| saved.evidence) {
+            if let Some(saved) = saved.check(None).ok().and_then(|saved| saved.evidence) {
                 run.notes.push(first_difference(&*saved, checked));
             }
         }

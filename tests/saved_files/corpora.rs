@@ -21,7 +21,7 @@ fn replay(folder: &str) -> usize {
     let path = root().join("corpora").join(folder);
     let saved = corpus::find(&path).unwrap();
     for case in &saved {
-        let result = case.judge(None).unwrap();
+        let result = case.check(None).unwrap();
         assert!(
             result.as_expected,
             "{}: {}, expected: {:?}",
