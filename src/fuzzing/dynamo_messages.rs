@@ -62,7 +62,7 @@ struct NodeHarness {
     dots: BTreeSet<(Key, Dot)>,
 }
 
-fn life(bytes: &mut Unstructured<'_>) -> Result<Life> {
+fn incarnation(bytes: &mut Unstructured<'_>) -> Result<Life> {
     Ok(Life {
         disk: bytes.int_in_range(0..=1)?,
         number: bytes.int_in_range(0..=3)?,
@@ -148,9 +148,9 @@ impl NodeHarness {
             _ => {
                 let from = bytes.int_in_range(1..=NODES - 1)?;
                 let message = Message {
-                    life: life(bytes)?,
+                    life: incarnation(bytes)?,
                     to_life: Option::<u8>::arbitrary(bytes)?
-                        .map(|_| life(bytes))
+                        .map(|_| incarnation(bytes))
                         .transpose()?,
                     dots: several(bytes, dots)?.into(),
                     view: bytes.int_in_range(0..=6)?,
@@ -241,7 +241,7 @@ fn set(bytes: &mut Unstructured<'_>) -> Result<DvvSet<ByteValue>> {
 
 fn op(bytes: &mut Unstructured<'_>) -> Result<OpId> {
     Ok(OpId {
-        life: life(bytes)?,
+        life: incarnation(bytes)?,
         number: bytes.int_in_range(0..=30)?,
     })
 }
@@ -357,7 +357,7 @@ fn body(bytes: &mut Unstructured<'_>) -> Result<Body<ByteValue>> {
         },
         5 => Body::Forward {
             op: op(bytes)?,
-            to_life: life(bytes)?,
+            to_life: incarnation(bytes)?,
             write: write(bytes)?,
             instead_of: Some(node(bytes)?),
         },
