@@ -385,7 +385,7 @@ impl SavedCase {
             ));
         }
         let in_process = plan.store.is_some_and(|store| store.dialect().is_some());
-        let observed = if let Some(dialect) = plan.program.clone().filter(|_| !in_process) {
+        let observed = if !in_process && let Some(dialect) = plan.program.clone() {
             let program = (runner.program)(plan).ok_or_else(|| {
                 self.malformed(&format_args!(
                     "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or add the plan's folder to the --programs file"

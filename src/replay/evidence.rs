@@ -102,7 +102,11 @@ impl RunRecorder<'_> {
         /// Keeps two workers from choosing the same folder.
         static SAVING: Mutex<()> = Mutex::new(());
         let path = path.canonicalize()?;
-        let folder = path.parent().filter(|_| path.ends_with(PLAN_FILE));
+        let folder = if path.ends_with(PLAN_FILE) {
+            path.parent()
+        } else {
+            None
+        };
         let name = folder
             .and_then(Path::file_name)
             .or(path.file_stem())
