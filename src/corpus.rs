@@ -422,7 +422,7 @@ impl SavedCase {
         if let Some(error) = verification.source.and_then(|source| source.fault) {
             return Err(self.malformed(&error));
         }
-        let verify::Found::Judged(checked) = verification.found else {
+        let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
         let checked: Arc<dyn AnyJudged> = checked.into();

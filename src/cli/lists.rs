@@ -4,7 +4,7 @@ use sibcheck_checkers::Claim;
 use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 use sibcheck_stores::Store;
 
-use crate::settings::Claimed;
+use crate::settings::ClaimOrLevel;
 
 fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
@@ -15,7 +15,7 @@ pub(super) fn claims(default: &str) -> String {
     format!(
         "The consistency model to check: {}.\n\nFor transactions, an isolation level: {}.\n\n{default}",
         list(Claim::ALL.iter().map(|claim| claim.name())),
-        Claimed::levels()
+        ClaimOrLevel::levels()
     )
 }
 

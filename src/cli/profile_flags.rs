@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 use super::{Failure, lists};
 use crate::{
     profile::values::{self, MAX_OPERATIONS},
-    settings::{Claimed, NamedDialect, Options, Period, StartDate, TimeMode},
+    settings::{ClaimOrLevel, NamedDialect, Options, Period, StartDate, TimeMode},
 };
 
 /// What a store or program is and promises.
@@ -40,7 +40,7 @@ pub(super) struct ProfileFlags {
          on several; check and fuzz may also try quorum. For txn-list-append, txn-rw-register and the txn stores, only \
          read-uncommitted is required, and the strongest level is reported."
     ))]
-    claim: Option<Claimed>,
+    claim: Option<ClaimOrLevel>,
 
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]
     faults: Vec<String>,

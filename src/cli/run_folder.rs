@@ -9,11 +9,11 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers::{Claim, Outcome, shown, transactions::Level};
-use sibcheck_importers::import::{Described, Remark, edn_to_json};
-use sibcheck_results::{Found, Judgement};
+use sibcheck_importers::import::{DeclaredObject, Remark, edn_to_json};
+use sibcheck_results::{HistoryVerdicts, Verification};
 
 use super::Failure;
-use crate::settings::Claimed;
+use crate::settings::ClaimOrLevel;
 
 /// The files that hold the history, the most complete one first.
 const HISTORIES: [&str; 6] = [
@@ -33,7 +33,7 @@ const RESULTS_BYTES: u64 = 64 << 20;
 pub(super) struct RunFolder {
     pub(super) history: PathBuf,
     /// The object of Maelstrom's workload.
-    pub(super) object: Option<Described>,
+    pub(super) object: Option<DeclaredObject>,
     /// The isolation level that Maelstrom demanded, if its workload has transactions.
     level: Option<Level>,
     /// The result of the workload's checker, or else of the whole test.
@@ -116,7 +116,7 @@ impl RunFolder {
             history,
             other_failures,
             object: if workload == "lin-kv" {
-                Some(Described::Registers)
+                Some(DeclaredObject::Registers)
             } else {
                 workload.parse().ok()
             },
@@ -127,16 +127,16 @@ impl RunFolder {
 
     /// Maelstrom's isolation level, or `quorum` if Jepsen's checker of counters was used, which holds every read to the adds
     /// before it.
-    pub(super) fn claim(&self) -> Option<Claimed> {
+    pub(super) fn claim(&self) -> Option<ClaimOrLevel> {
         if let Some(level) = self.level {
-            return Some(Claimed::Level(level));
+            return Some(ClaimOrLevel::Level(level));
         }
         let results = self.results.as_ref()?;
         let is_of_counter = |result: &Json| {
             result.get(":reads").is_some_and(Json::is_array) && result.get(":errors").is_some()
         };
         (is_of_counter(results) || results.as_object()?.values().any(is_of_counter))
-            .then_some(Claimed::Claim(Claim::Quorum))
+            .then_some(ClaimOrLevel::Claim(Claim::Quorum))
     }
 
     /// The weakest level that Elle has ruled out, if it rejected the run.
@@ -156,7 +156,7 @@ impl RunFolder {
     }
 
     /// Says which file was checked, and how the verdict compares with `results.edn`.
-    pub(super) fn remarks(&self, file: &Path, verification: &Judgement) -> Vec<Remark> {
+    pub(super) fn remarks(&self, file: &Path, verification: &Verification) -> Vec<Remark> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let mut remarks = vec![Remark::new("history_file", "file", name.into_owned())];
         let Some(results) = &self.results else {
@@ -190,7 +190,7 @@ impl RunFolder {
 }
 
 /// The likely reason why Jepsen came to another outcome.
-fn why_differs(verification: &Judgement, theirs: Outcome, results: &Json) -> String {
+fn why_differs(verification: &Verification, theirs: Outcome, results: &Json) -> String {
     let remark = |kind| verification.source.as_ref()?.remark(kind);
     let has_nulls = remark(Remark::NULLS).is_some();
     let initial = remark(Remark::INITIAL).and_then(|remark| remark.values.first());
@@ -200,7 +200,7 @@ fn why_differs(verification: &Judgement, theirs: Outcome, results: &Json) -> Str
     match (&verification.found, verification.found.outcome(), initial) {
         (_, Outcome::Unknown, _) => "the history shows too little for a verdict, as listed above".to_owned(),
         (_, Outcome::Violated, _) if has_nulls => "Knossos lets a read of nil match any value; for that, use --null unknown".to_owned(),
-        (Found::Judged(checked), Outcome::Violated, _) => {
+        (HistoryVerdicts::OneClaim(checked), Outcome::Violated, _) => {
             let violations = checked.violations();
             let first = violations.first().map(|violation| violation.anomaly.to_string());
             let first = first.unwrap_or_default();

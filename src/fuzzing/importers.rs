@@ -15,7 +15,7 @@ use sibcheck_checkers::{
     judge,
     registers::{self, history::Action},
 };
-use sibcheck_importers::import::{Imported, Options, import, write_registers};
+use sibcheck_importers::import::{ImportedHistory, Options, import, write_registers};
 
 use super::{histories, reports::assert_harmless_line};
 
@@ -81,7 +81,7 @@ pub fn run(data: &[u8]) {
 /// Imports and checks a file, and asserts that all messages are harmless. Returns `None` if nothing could be
 /// checked.
 fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
-    let Imported {
+    let ImportedHistory {
         history,
         fault,
         remarks,

@@ -18,7 +18,7 @@ pub fn run(data: &[u8]) {
     let (text, is_linearizable) = sibcheck_oracles::models::history(name, &mut choose);
     let model: BuiltIn = name.parse().expect("the name of a model");
     let file = import_verbatim(text.as_bytes(), &Options::default()).expect("a history");
-    let checked = model
+    let result = model
         .check(
             file.history,
             Budget::default(),
@@ -26,7 +26,7 @@ pub fn run(data: &[u8]) {
         )
         .expect("operations of the model");
     assert_eq!(
-        checked.judged.verdict.outcome != Outcome::Violated,
+        result.checked.verdict.outcome != Outcome::Violated,
         is_linearizable,
         "{model}\n{text}"
     );

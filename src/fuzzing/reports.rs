@@ -16,7 +16,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Page, ReportContent, json as json_report};
-use sibcheck_results::{Found, Judgement, Source, VerifyResult};
+use sibcheck_results::{HistoryVerdicts, ImportSource, Verification, VerifyResult};
 use sibcheck_simulator::{
     plans::Plan,
     protocol::{Case, parse_line},
@@ -89,7 +89,7 @@ fn files(data: &[u8]) {
         Ok(AnyHistory::Registers(history)) => {
             if let Some(found) = check_registers(history) {
                 let source = None;
-                check_reports(Judgement { found, source });
+                check_reports(Verification { found, source });
             }
         }
         Ok(AnyHistory::Calls(_) | AnyHistory::Transactions(_)) => {}
@@ -103,17 +103,19 @@ fn files(data: &[u8]) {
                     report(&history);
                     let verdict = judge(&history, Claim::Eventual).ok();
                     let history = Arc::new(history);
-                    verdict.map(|verdict| Found::Judged(Box::new(Judged { history, verdict })))
+                    verdict.map(|verdict| {
+                        HistoryVerdicts::OneClaim(Box::new(Judged { history, verdict }))
+                    })
                 }
                 AnyHistory::Calls(_) | AnyHistory::Transactions(_) => None,
             };
-            let source = Some(Source {
+            let source = Some(ImportSource {
                 format: import.format,
                 remarks: import.remarks,
                 fault: import.fault,
             });
             if let Some(found) = found {
-                check_reports(Judgement { found, source });
+                check_reports(Verification { found, source });
             }
         }
         Err(error) => assert_harmless_line(&error.to_string()),
@@ -136,10 +138,13 @@ fn files(data: &[u8]) {
     }
 }
 
-fn check_registers(history: registers::History) -> Option<Found> {
+fn check_registers(history: registers::History) -> Option<HistoryVerdicts> {
     let verdict = registers::judge(&history, BUDGET).ok()?;
     let history = Arc::new(history);
-    Some(Found::Judged(Box::new(Judged { history, verdict })))
+    Some(HistoryVerdicts::OneClaim(Box::new(Judged {
+        history,
+        verdict,
+    })))
 }
 
 /// Checks every report on a history.
@@ -160,8 +165,8 @@ fn report(history: &History) {
                     history: Arc::new(history.clone()),
                     verdict,
                 };
-                check_reports(Judgement {
-                    found: Found::Judged(Box::new(checked)),
+                check_reports(Verification {
+                    found: HistoryVerdicts::OneClaim(Box::new(checked)),
                     source: None,
                 });
             }
@@ -169,11 +174,11 @@ fn report(history: &History) {
         }
     }
     if let Ok(strongest) = strongest(history) {
-        let found = Found::Strongest {
+        let found = HistoryVerdicts::Strongest {
             history: Arc::new(history.clone()),
             strongest: strongest.into(),
         };
-        check_reports(Judgement {
+        check_reports(Verification {
             found,
             source: None,
         });
@@ -181,7 +186,7 @@ fn report(history: &History) {
 }
 
 /// Checks that the reports in all formats are harmless, and that the JSON report loses nothing.
-fn check_reports(verification: Judgement) {
+fn check_reports(verification: Verification) {
     let report = json_report::verification(&verification);
     let text = json_report::line(&report);
     let again = serde_json::from_str::<Json>(&text).ok();

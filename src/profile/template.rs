@@ -14,7 +14,7 @@ use super::{
     keys::{KEYS, Key, list, quoted},
 };
 use crate::settings::{
-    Claimed, Fact, Options, PreparedProgram, Rule, TimeMode, Topic, promise_alike,
+    ClaimOrLevel, Fact, Options, PreparedProgram, Rule, TimeMode, Topic, promise_alike,
 };
 
 /// The width of comments.
@@ -131,8 +131,8 @@ fn declarations(one: &PreparedProgram, all: &[PreparedProgram]) -> Options {
     options.claim = options
         .claim
         .or(match one.subject.dialect().transactions() {
-            Some(transactions) => transactions.level().map(Claimed::Level),
-            None => Some(Claimed::Claim(certain.shape.claim)),
+            Some(transactions) => transactions.level().map(ClaimOrLevel::Level),
+            None => Some(ClaimOrLevel::Claim(certain.shape.claim)),
         });
     if one.subject.real_time_because().is_some() {
         options.time = Some(TimeMode(Some(Time::Real)));

@@ -13,7 +13,7 @@ use sibcheck_stores::Store;
 use sibcheck_driver::driver::NodeNames;
 
 use super::{
-    Claimed, SettingsError,
+    ClaimOrLevel, SettingsError,
     options::{Options, Period, TimeMode},
     refuse,
     validation::{has_membership, validate},
@@ -31,7 +31,8 @@ impl Options {
         let nodes = shape.store.map_or(Shape::NODES, Store::nodes);
         let transactions = shape.program.as_ref().and_then(Dialect::transactions);
         let level = transactions.and_then(|options| options.isolation);
-        let claim = (shape.claim != shape.usual_claim()).then_some(Claimed::Claim(shape.claim));
+        let claim =
+            (shape.claim != shape.usual_claim()).then_some(ClaimOrLevel::Claim(shape.claim));
         Self {
             ops: (is_program || shape.operations != usual.operations).then_some(shape.operations),
             nodes: (is_program || shape.nodes != nodes).then_some(shape.nodes),
@@ -46,7 +47,7 @@ impl Options {
                 .then_some(Period(shape.period)),
             recovery: (shape.recovery.is_some() && shape.recovery != usual.recovery)
                 .then_some(Period(shape.recovery)),
-            claim: level.map(Claimed::Level).or(claim),
+            claim: level.map(ClaimOrLevel::Level).or(claim),
             max_txn_length: transactions
                 .map(|options| options.max_txn_length)
                 .filter(|length| *length != TransactionOptions::MAX_TXN_LENGTH),
@@ -63,7 +64,7 @@ impl Options {
 pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, SettingsError> {
     let is_single = store.isolation().is_some();
     let promises_less = |nodes| {
-        options.claim == Some(Claimed::Claim(Claim::Linearizable))
+        options.claim == Some(ClaimOrLevel::Claim(Claim::Linearizable))
             && store.claim(nodes) != Claim::Linearizable
     };
     let usual = if is_single || promises_less(store.nodes()) {
@@ -100,7 +101,7 @@ pub(super) fn program_bounds(
         || needs_peers
         || options
             .claim
-            .is_some_and(|claim| claim != Claimed::Claim(Claim::Linearizable));
+            .is_some_and(|claim| claim != ClaimOrLevel::Claim(Claim::Linearizable));
     let nodes = options.nodes.unwrap_or(if is_cluster {
         cluster_size(options, dialect)
     } else {
@@ -187,7 +188,7 @@ fn bounds(
         .and_then(Dialect::transactions)
         .is_some();
     shape.claim = match options.claim {
-        Some(Claimed::Claim(claim)) if !has_levels => claim,
+        Some(ClaimOrLevel::Claim(claim)) if !has_levels => claim,
         _ => shape.usual_claim(),
     };
     validate(options, &shape)?;
@@ -214,7 +215,7 @@ fn with_transaction_options(options: &Options, dialect: Dialect) -> Result<Diale
     let Some(mut own) = dialect.transactions() else {
         options
             .claim
-            .map(Claimed::claim)
+            .map(ClaimOrLevel::claim)
             .transpose()
             .map_err(SettingsError::Usage)?;
         refuse!(
@@ -227,7 +228,7 @@ fn with_transaction_options(options: &Options, dialect: Dialect) -> Result<Diale
         options.replica_monotonic == Some(true) && own.is_maelstrom(),
         "--replica-monotonic does not apply to transactions; leave it out"
     );
-    let level = options.claim.map(Claimed::level).transpose();
+    let level = options.claim.map(ClaimOrLevel::level).transpose();
     own.isolation = level.map_err(SettingsError::Usage)?.or(own.isolation);
     own.max_txn_length = options.max_txn_length.unwrap_or(own.max_txn_length);
     Ok(Dialect::of_transactions(own))

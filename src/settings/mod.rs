@@ -27,7 +27,7 @@ pub(crate) use options::{
 pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;
 pub(crate) use rules::Rule;
-pub(crate) use sibcheck_importers::verify::Claimed;
+pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
 
 use sibcheck_campaign::Breach;
 

@@ -13,7 +13,7 @@ use sibcheck_simulator::{
     workloads::{Dialect, calls::TransactionOptions},
 };
 
-use super::Claimed;
+use super::ClaimOrLevel;
 
 /// The value of `time`; `None` for `auto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub(crate) struct Options {
     pub(crate) groups: Option<u32>,
     pub(crate) leave_out: Option<Kinds>,
     pub(crate) max_txn_length: Option<u8>,
-    pub(crate) claim: Option<Claimed>,
+    pub(crate) claim: Option<ClaimOrLevel>,
     pub(crate) replica_monotonic: Option<bool>,
     /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
     pub(crate) survives: Option<WantedFaults>,

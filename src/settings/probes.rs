@@ -24,7 +24,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    Claimed, SettingsError,
+    ClaimOrLevel, SettingsError,
     bounds::program_bounds,
     draft::{Draft, PreparedProgram},
     experiments::run_experiments,
@@ -427,7 +427,7 @@ impl Probes {
             && (has_registers
                 || self.policy.grows_clusters
                     && dialect.has_shared_state()
-                    && declared.claim != Some(Claimed::Claim(Claim::Linearizable)));
+                    && declared.claim != Some(ClaimOrLevel::Claim(Claim::Linearizable)));
         let may_rename = declared.node_names.is_none()
             && self.policy.inference > Inference::Nothing
             && (dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv);

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use super::{Claimed, SettingsError, options::Options, refuse};
+use super::{ClaimOrLevel, SettingsError, options::Options, refuse};
 
 /// Whether a dialect can tell a node to leave its cluster.
 pub(super) fn has_membership(dialect: &Dialect) -> bool {
@@ -188,7 +188,7 @@ fn validate_store(store: Store, options: &Options, shape: &Shape) -> Result<(), 
     );
     let is_its_own = |level| store.takes_transactions() && level == Level::STRICT_SERIALIZABLE;
     refuse!(
-        matches!(options.claim, Some(Claimed::Level(level)) if !is_its_own(level))
+        matches!(options.claim, Some(ClaimOrLevel::Level(level)) if !is_its_own(level))
             || options.max_txn_length.is_some(),
         "the store {store} supports neither a choice of isolation level nor --max-txn-length; use --store raft:2pc or a store named txn:…"
     );

@@ -15,7 +15,7 @@ use sibcheck_simulator::plans::{Guarantee, Plan, Time};
 use super::program::{falls_back, look_up};
 use crate::{
     observer::Observer,
-    settings::{Claimed, Options, Profile},
+    settings::{ClaimOrLevel, Options, Profile},
 };
 
 /// A program that runs saved plans.
@@ -73,7 +73,7 @@ impl Replayer {
             Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
                 options.claim,
-                Some(Claimed::Claim(Claim::Quorum | Claim::Linearizable))
+                Some(ClaimOrLevel::Claim(Claim::Quorum | Claim::Linearizable))
             ),
             Guarantee::ReplacedDisks => options.replace_disks != Some(true),
             Guarantee::Survives(fault) => options

@@ -58,7 +58,7 @@ use std::{path::PathBuf, time::Duration};
 use sibcheck_campaign::{Assumptions, ObservedRun, Purpose, Subject, kept::UNTESTED_PATTERN};
 use sibcheck_checkers::AnyJudged;
 use sibcheck_engine::rust_test::{Folders, test_name};
-use sibcheck_importers::verify::{self, Claimed};
+use sibcheck_importers::verify::{self, ClaimOrLevel};
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_simulator::{
     nodes::Serves,
@@ -259,13 +259,13 @@ impl Check {
         let options = verify::Options {
             claim: self
                 .isolation
-                .map(Claimed::Level)
-                .or(self.claim.map(Claimed::Claim)),
+                .map(ClaimOrLevel::Level)
+                .or(self.claim.map(ClaimOrLevel::Claim)),
             allows_any_claim: true,
             ..verify::Options::default()
         };
         let verification = verify::verify(&text, &options).map_err(Problem::unknown)?;
-        let verify::Found::Judged(checked) = verification.found else {
+        let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
         let error = verification.source.and_then(|source| source.fault);

@@ -12,7 +12,7 @@ use sibcheck_simulator::plans::{Kinds, LogPattern, LogRule, Shape, Time};
 use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally};
 use crate::{
     job::Selector,
-    settings::{Claimed, Options, Profile},
+    settings::{ClaimOrLevel, Options, Profile},
     subjects::{AnySubject, program::SelectedProgram},
 };
 
@@ -105,8 +105,8 @@ impl Check {
                 faults: self.faults.clone().map(WantedFaults::Named),
                 claim: self
                     .isolation
-                    .map(Claimed::Level)
-                    .or(self.claim.map(Claimed::Claim)),
+                    .map(ClaimOrLevel::Level)
+                    .or(self.claim.map(ClaimOrLevel::Claim)),
                 ..logs
             },
             ..Profile::default()

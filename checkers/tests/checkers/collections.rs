@@ -10,7 +10,7 @@ use sibcheck_checkers::{
     format::{AnyHistory, read_recorded, write_calls},
     history::{Data, Header, Status},
 };
-use sibcheck_importers::verify::{Found, Options, verify};
+use sibcheck_importers::verify::{HistoryVerdicts, Options, verify};
 
 pub(super) const BOTH: Promise = Promise {
     claim: Claim::Quorum,
@@ -87,7 +87,7 @@ pub(super) fn check_any(history: &History, promise: Promise) -> Box<dyn AnyJudge
     let mut file = Vec::new();
     write_calls(history, &mut file).unwrap();
     match verify(&&file[..], &Options::default()).unwrap().found {
-        Found::Judged(checked) => checked,
+        HistoryVerdicts::OneClaim(checked) => checked,
         other => panic!("{other:?}"),
     }
 }

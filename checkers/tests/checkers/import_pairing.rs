@@ -6,35 +6,35 @@ use sibcheck_checkers::{
     history::Action,
     registers::{self, Budget, history::Status},
 };
-use sibcheck_importers::import::{Imported, Options, import};
+use sibcheck_importers::import::{ImportedHistory, Options, import};
 
 use crate::support::{self, remarks::has_remark};
 
-fn read(lines: &str) -> Imported {
+fn read(lines: &str) -> ImportedHistory {
     import(lines.as_bytes(), "a test", &Options::default())
         .unwrap_or_else(|error| panic!("{error}\n{lines}"))
 }
 
-fn history(import: &Imported) -> &registers::History {
+fn history(import: &ImportedHistory) -> &registers::History {
     match &import.history {
         AnyHistory::Registers(history) => history,
         other => panic!("{other:?}"),
     }
 }
 
-fn outcome(import: &Imported) -> Outcome {
+fn outcome(import: &ImportedHistory) -> Outcome {
     let verdict = registers::judge(history(import), Budget::default()).unwrap();
     verdict.outcome
 }
 
-fn sentences(import: &Imported) -> Vec<String> {
+fn sentences(import: &ImportedHistory) -> Vec<String> {
     let history = history(import);
     let verdict = registers::judge(history, Budget::default()).unwrap();
     let violations = verdict.violations.iter();
     violations.map(|v| v.sentence(history)).collect()
 }
 
-fn statuses(import: &Imported, client: &str) -> Vec<Status> {
+fn statuses(import: &ImportedHistory, client: &str) -> Vec<Status> {
     let history = history(import);
     let of_client = |op: &&registers::history::Operation| history.client_name(op.client) == client;
     let operations = history.operations.iter().filter(of_client);
@@ -42,7 +42,7 @@ fn statuses(import: &Imported, client: &str) -> Vec<Status> {
 }
 
 /// The line of what is wrong, and that of all that was read nothing is violated.
-fn astray(lines: &str, expected: &str) -> (u64, Imported) {
+fn astray(lines: &str, expected: &str) -> (u64, ImportedHistory) {
     let import = read(lines);
     let error = import.fault.clone().unwrap_or_else(|| panic!("{lines}"));
     assert!(error.problem.contains(expected), "{error}");
@@ -155,7 +155,7 @@ fn duplicate_responses_with_siblings_are_reported_too() {
 }
 
 /// A compare-and-set from 1 of a register that holds 1 fails for this reason.
-fn failed_for(error: &str) -> Imported {
+fn failed_for(error: &str) -> ImportedHistory {
     read(&format!(
         "{{:process 0 :type :invoke :f :write :value 1}}\n{{:process 0 :type :ok :f :write :value 1}}\n\
          {{:process 1 :type :invoke :f :cas :value [1 2]}}\n{{:process 1 :type :fail :f :cas :value [1 2] :error {error}}}\n\

@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     history::Tombstones,
     registers::{self, Budget},
 };
-use sibcheck_importers::import::{ImportError, Imported, Options, import, write_registers};
+use sibcheck_importers::import::{ImportError, ImportedHistory, Options, import, write_registers};
 
 use crate::support::{self, remarks::has_remark};
 
@@ -80,7 +80,7 @@ const TABLE: [(&str, ImportResult); 31] = [
     ("tombstones-shown.jsonl", VALID),
 ];
 
-fn outcome(import: &Imported) -> Outcome {
+fn outcome(import: &ImportedHistory) -> Outcome {
     match &import.history {
         AnyHistory::Registers(history) => {
             let verdict = registers::judge(history, Budget::default());
@@ -93,11 +93,11 @@ fn outcome(import: &Imported) -> Outcome {
 
 fn found(bytes: &[u8], options: &Options) -> ImportResult {
     match import(bytes, "sample", options) {
-        Ok(Imported {
+        Ok(ImportedHistory {
             history: AnyHistory::Calls(history),
             ..
         }) => ImportResult::Of(history.tables.model.name()),
-        Ok(Imported {
+        Ok(ImportedHistory {
             history: AnyHistory::Transactions(_),
             ..
         }) => ImportResult::Of("transactions"),

@@ -5,7 +5,7 @@ use sibcheck_checkers::{
     format::AnyHistory,
     registers::{self, Budget},
 };
-use sibcheck_importers::import::{Format, ImportError, Imported, Options, import};
+use sibcheck_importers::import::{Format, ImportError, ImportedHistory, Options, import};
 
 use crate::support::remarks::has_remark;
 
@@ -17,12 +17,12 @@ a,put,x,2,1080,1100
 b,get,x,1,1110,1130
 ";
 
-fn read(text: &str) -> Imported {
+fn read(text: &str) -> ImportedHistory {
     import(text.as_bytes(), "test", &Options::default())
         .unwrap_or_else(|error| panic!("{error}: {text}"))
 }
 
-fn outcome(import: &Imported) -> Outcome {
+fn outcome(import: &ImportedHistory) -> Outcome {
     let AnyHistory::Registers(history) = &import.history else {
         panic!("siblings")
     };

@@ -10,7 +10,9 @@ use sibcheck_checkers::{
     judge,
     registers::{self, Budget, history::Status},
 };
-use sibcheck_importers::import::{Format, ImportError, Imported, Options, import, write_registers};
+use sibcheck_importers::import::{
+    Format, ImportError, ImportedHistory, Options, import, write_registers,
+};
 
 use crate::support::{self, remarks::has_remark};
 
@@ -19,19 +21,19 @@ fn sample(name: &str) -> Vec<u8> {
     fs::read(folder.join(name)).unwrap()
 }
 
-fn read(name: &str) -> Imported {
+fn read(name: &str) -> ImportedHistory {
     import(sample(name).as_slice(), name, &Options::default())
         .unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-fn of_registers(import: &Imported) -> &registers::History {
+fn of_registers(import: &ImportedHistory) -> &registers::History {
     match &import.history {
         AnyHistory::Registers(history) => history,
         other => panic!("{other:?}"),
     }
 }
 
-fn outcome(import: &Imported) -> (Outcome, Vec<String>) {
+fn outcome(import: &ImportedHistory) -> (Outcome, Vec<String>) {
     match &import.history {
         AnyHistory::Registers(history) => {
             let verdict = registers::judge(history, Budget::default()).unwrap();

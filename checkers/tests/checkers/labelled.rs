@@ -13,7 +13,7 @@ use sibcheck_checkers::{
     format::AnyHistory,
     registers::{self, Budget, verdict::Reason},
 };
-use sibcheck_importers::import::{Imported, Options, import};
+use sibcheck_importers::import::{ImportedHistory, Options, import};
 use sibcheck_oracles::registers::brute_force;
 
 /// The folder of the labelled histories.
@@ -26,7 +26,7 @@ fn folder() -> PathBuf {
 fn verdict(path: &Path) -> (registers::History, registers::Verdict) {
     let name = path.display().to_string();
     let bytes = fs::read(path).unwrap();
-    let Imported {
+    let ImportedHistory {
         history,
         fault,
         remarks,

@@ -43,7 +43,7 @@ fn agree(seed: u64, histories: u64) {
                     &sibcheck_importers::models::Options::default(),
                 )
                 .unwrap()
-                .judged
+                .checked
                 .verdict;
             assert!(verdict.unknown.iter().all(|unknown| unknown.key.is_none()));
             assert_eq!(
@@ -87,13 +87,13 @@ fn a_rejected_condition_rules_out_an_unknown_revision() {
         let history = import_verbatim(text.as_bytes(), &Options::default())
             .unwrap()
             .history;
-        let checked = BuiltIn::Revisioned
+        let result = BuiltIn::Revisioned
             .check(
                 history,
                 Budget::default(),
                 &sibcheck_importers::models::Options::default(),
             )
             .unwrap();
-        assert_eq!(checked.judged.verdict.outcome, expected);
+        assert_eq!(result.checked.verdict.outcome, expected);
     }
 }

@@ -25,7 +25,8 @@ use sibcheck_base::{
     outside::{Outside, OutsideLines, path},
 };
 use sibcheck_results::{
-    Found, Judgement, LibraryResult, Proof, ReplayResult, Report, SubjectResult, VerifyResult,
+    HistoryVerdicts, LibraryResult, Proof, ReplayResult, Report, SubjectResult, Verification,
+    VerifyResult,
     caveats::caveats,
     conform::{self, CaseResult},
     exit::Failure,
@@ -322,10 +323,10 @@ fn verify(verified: &VerifyResult) -> TestSuite {
     suite
 }
 
-fn add_verification(suite: &mut TestSuite, verification: &Judgement) {
+fn add_verification(suite: &mut TestSuite, verification: &Verification) {
     suite.add_property(property("outcome", &verification.found.outcome().name()));
     match &verification.found {
-        Found::Judged(checked) => {
+        HistoryVerdicts::OneClaim(checked) => {
             suite.add_property(property("claim", &checked.claim_name()));
             suite.add_properties(levels(Levels::of_history(&**checked)));
             suite.add_test_cases(cases_of_history(&**checked));
@@ -342,7 +343,7 @@ fn add_verification(suite: &mut TestSuite, verification: &Judgement) {
                 ));
             }
         }
-        Found::Strongest { history, strongest } => {
+        HistoryVerdicts::Strongest { history, strongest } => {
             suite.add_test_cases(claims(history, strongest.by_claim()));
             let backwards = strongest.replica_monotonic();
             suite.add_test_case(match backwards.outcome {
@@ -350,10 +351,10 @@ fn add_verification(suite: &mut TestSuite, verification: &Judgement) {
                 other => skipped("nodes never go backwards", other.name()),
             });
         }
-        Found::ByClaim { history, verdicts } => {
+        HistoryVerdicts::ByClaim { history, verdicts } => {
             suite.add_test_cases(claims(history, verdicts));
         }
-        Found::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CallsByClaim { history, verdicts } => {
             suite.add_test_cases(claims(history, verdicts));
         }
     }

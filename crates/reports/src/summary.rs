@@ -12,8 +12,8 @@ use sibcheck_base::{
 };
 use sibcheck_engine::KeptState;
 use sibcheck_results::{
-    Found, LibraryFinding, LibraryResult, ReplayResult, Report, SubjectResult, VerifyResult,
-    caveats::caveats, conform, exit::Exit,
+    HistoryVerdicts, LibraryFinding, LibraryResult, ReplayResult, Report, SubjectResult,
+    VerifyResult, caveats::caveats, conform, exit::Exit,
 };
 
 /// The width of proofs in columns.
@@ -292,16 +292,16 @@ fn verify(verified: &VerifyResult) -> Item {
         };
     }
     let (line, details) = match &verification.found {
-        Found::Judged(checked) => {
+        HistoryVerdicts::OneClaim(checked) => {
             let claim = claim(checked.claim_name(), Levels::of_history(&**checked));
             let caveat = crate::levels::caveat(&**checked)
                 .map(|caveat| format!("claim {}{caveat}", checked.claim_name()));
             let line = headline(&**checked).or(caveat).unwrap_or(claim);
             (line, verdict(&**checked))
         }
-        Found::Strongest { strongest, .. } => by_claim(strongest.by_claim()),
-        Found::ByClaim { verdicts, .. } => by_claim(verdicts),
-        Found::CallsByClaim { verdicts, .. } => by_claim(verdicts),
+        HistoryVerdicts::Strongest { strongest, .. } => by_claim(strongest.by_claim()),
+        HistoryVerdicts::ByClaim { verdicts, .. } => by_claim(verdicts),
+        HistoryVerdicts::CallsByClaim { verdicts, .. } => by_claim(verdicts),
     };
     Item {
         name,

@@ -47,7 +47,7 @@ pub use {
     library::{LibraryFinding, LibraryResult},
     merge::{MergeResult, ShardCounts, SubjectCounts},
     replay::{ReplayResult, ReplayedRun},
-    verify::{Found, Judgement, Source, VerifyResult},
+    verify::{HistoryVerdicts, ImportSource, Verification, VerifyResult},
 };
 // The figures of a program have values of these types of the driver.
 #[cfg(feature = "programs")]

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-pub use sibcheck_importers::verify::{Found, Judgement, Source};
+pub use sibcheck_importers::verify::{HistoryVerdicts, ImportSource, Verification};
 
 use crate::exit::Failure;
 
@@ -14,5 +14,5 @@ pub struct VerifyResult {
     /// Whether this is the only file.
     pub alone: bool,
     /// The verdict, or why there is none.
-    pub verification: Result<Judgement, Failure>,
+    pub verification: Result<Verification, Failure>,
 }

@@ -16,7 +16,7 @@ use sibcheck_importers::{
 
 use crate::{
     cli::{format::GivenFormat, lists},
-    settings::Claimed,
+    settings::ClaimOrLevel,
 };
 
 /// Check recorded histories
@@ -48,7 +48,7 @@ pub(in crate::cli) struct Arguments {
         "The default is the claim that the history names. Without one, registers are checked as linearizable, and siblings as \
          eventual. For transactions, only read-uncommitted is then required, and the strongest level is reported."
     ))]
-    pub(super) claim: Option<Claimed>,
+    pub(super) claim: Option<ClaimOrLevel>,
 
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
         "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
@@ -106,7 +106,7 @@ pub(in crate::cli) struct Arguments {
     /// The data type, if it cannot be detected from the file: register, unique-ids, broadcast, g-set,
     /// g-counter, pn-counter, kafka or queue [default: detected]
     #[arg(long, value_name = "NAME")]
-    pub(super) object: Option<import::Described>,
+    pub(super) object: Option<import::DeclaredObject>,
 
     /// Whether reads of siblings return tombstones; only for plain JSON lines [default: what the header
     /// says, or hidden]

@@ -20,7 +20,7 @@ use sibcheck_importers::{
     verify::{self, Error, Options},
 };
 use sibcheck_reports::ReportContent;
-use sibcheck_results::{Judgement, VerifyResult};
+use sibcheck_results::{Verification, VerifyResult};
 
 pub(super) use arguments::Arguments;
 use arguments::ModelChoice;
@@ -101,7 +101,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
 }
 
 /// The exit code for one file.
-fn exit_for(result: &Result<Judgement, Failure>) -> Exit {
+fn exit_for(result: &Result<Verification, Failure>) -> Exit {
     let verification = match result {
         Ok(verification) => verification,
         Err(failure) => return failure.exit,
@@ -114,7 +114,7 @@ fn exit_for(result: &Result<Judgement, Failure>) -> Exit {
 }
 
 /// Checks a file, or the history in a result folder by the workload and claim of its run.
-fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Judgement, Failure> {
+fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Verification, Failure> {
     if !path.is_dir() {
         return Ok(verify_complete(&options, path)?.1);
     }
@@ -123,7 +123,7 @@ fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Judgement, Failu
     options.claim = options.claim.or(folder.claim());
     options.default_level = folder.failed_level();
     // Maelstrom's registers start empty.
-    if folder.object == Some(import::Described::Registers) {
+    if folder.object == Some(import::DeclaredObject::Registers) {
         options.import.initial.get_or_insert_default();
     }
     let (file, mut verification) = verify_complete(&options, &folder.history)?;
@@ -136,7 +136,7 @@ fn verify_path(mut options: Options<'_>, path: &Path) -> Result<Judgement, Failu
 
 /// Checks a file. Some versions of Maelstrom leave the results of the final polls out of `history.edn`; if that leaves
 /// the verdict open, `history.txt` is checked. Also returns the file that was checked.
-fn verify_complete(options: &Options<'_>, file: &Path) -> Result<(PathBuf, Judgement), Failure> {
+fn verify_complete(options: &Options<'_>, file: &Path) -> Result<(PathBuf, Verification), Failure> {
     let verification = verify_file(options, file)?;
     let gap = verification
         .source
@@ -161,7 +161,7 @@ fn verify_complete(options: &Options<'_>, file: &Path) -> Result<(PathBuf, Judge
     Ok((text, verification))
 }
 
-fn verify_file(options: &Options<'_>, file: &Path) -> Result<Judgement, Failure> {
+fn verify_file(options: &Options<'_>, file: &Path) -> Result<Verification, Failure> {
     let input = open(file)?;
     verify::verify(&input, options).map_err(|error| failure(error, &name_of(file, options)))
 }

@@ -22,7 +22,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Page, ReportContent};
-use sibcheck_results::{Found, Judgement, Source, VerifyResult};
+use sibcheck_results::{HistoryVerdicts, ImportSource, Verification, VerifyResult};
 
 use crate::support::{self, empty_folder, of_each, root, search};
 
@@ -117,24 +117,27 @@ fn assert_reports_are_harmless(history: &History, whose: &str) {
         let verdict = judge(history, claim).unwrap();
         assert_reported(found(history.clone(), verdict), None, whose);
     }
-    let found = Found::Strongest {
+    let found = HistoryVerdicts::Strongest {
         history: Arc::new(history.clone()),
         strongest: strongest.into(),
     };
     assert_reported(found, None, whose);
 }
 
-fn found<A: Object>(history: sibcheck_checkers::history::History<A>, verdict: Verdict<A>) -> Found {
+fn found<A: Object>(
+    history: sibcheck_checkers::history::History<A>,
+    verdict: Verdict<A>,
+) -> HistoryVerdicts {
     let history = Arc::new(history);
-    Found::Judged(Box::new(Judged { history, verdict }))
+    HistoryVerdicts::OneClaim(Box::new(Judged { history, verdict }))
 }
 
 /// Asserts that the reports in all formats are harmless.
-fn assert_reported(found: Found, source: Option<Source>, whose: &str) {
+fn assert_reported(found: HistoryVerdicts, source: Option<ImportSource>, whose: &str) {
     let verified = VerifyResult {
         file: whose.into(),
         alone: false,
-        verification: Ok(Judgement { found, source }),
+        verification: Ok(Verification { found, source }),
     };
     for format in FORMATS {
         // Only text for people is wrapped.
@@ -320,7 +323,7 @@ fn nothing_that_others_recorded_acts() {
                 other => panic!("{other:?}"),
             };
             violated += usize::from(found.outcome() == sibcheck_checkers::Outcome::Violated);
-            let source = Source {
+            let source = ImportSource {
                 format: import.format,
                 remarks: import.remarks,
                 fault: import.fault,

@@ -43,7 +43,7 @@ use sibcheck_checkers::{format::AnyHistory, history::Tombstones, raw_json::Raw};
 
 pub use mapping::outcome_words::OutcomeWord;
 pub(crate) use mapping::outcome_words::is_result_field;
-pub use objects::described::Described;
+pub use objects::described::DeclaredObject;
 pub use remark::Remark;
 pub use sibcheck_checkers::numbers::make_numbers_exact;
 pub use syntax::encoding::open;
@@ -187,7 +187,7 @@ pub trait Filter {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Options {
     /// What it is a history of.
-    pub object: Option<Described>,
+    pub object: Option<DeclaredObject>,
     /// Whether values are pairs of a key and a value.
     pub keyed: Option<bool>,
     /// Whether reads of siblings show tombstones.
@@ -204,7 +204,7 @@ pub struct Options {
 
 /// The result of an import.
 #[derive(Debug, PartialEq)]
-pub struct Imported<H = AnyHistory> {
+pub struct ImportedHistory<H = AnyHistory> {
     /// The format.
     pub format: Format,
     /// What could be read.
@@ -215,7 +215,7 @@ pub struct Imported<H = AnyHistory> {
     pub remarks: Vec<Remark>,
 }
 
-impl<H> From<pipeline::ParsedFile<H>> for Imported<H> {
+impl<H> From<pipeline::ParsedFile<H>> for ImportedHistory<H> {
     fn from(file: pipeline::ParsedFile<H>) -> Self {
         Self {
             format: file.source.format,
@@ -299,7 +299,7 @@ pub fn import(
     reader: impl BufRead,
     origin: &str,
     options: &Options,
-) -> Result<Imported, ImportError> {
+) -> Result<ImportedHistory, ImportError> {
     Ok(pipeline::read(open(reader)?, origin, options)?.into())
 }
 
@@ -312,7 +312,7 @@ pub fn import(
 pub fn import_verbatim(
     reader: impl BufRead,
     options: &Options,
-) -> Result<Imported<sibcheck_checkers::sequential::History>, ImportError> {
+) -> Result<ImportedHistory<sibcheck_checkers::sequential::History>, ImportError> {
     let mut paired = paired::PairedFile::new(true, &[]);
     paired.add_text(open(reader)?)?;
     Ok(pipeline::keep_verbatim(paired, options)?.into())

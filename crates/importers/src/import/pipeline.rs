@@ -40,7 +40,7 @@ use super::{
 
 /// How a file in another tool's format was read.
 #[derive(Clone, Debug)]
-pub struct Source {
+pub struct ImportSource {
     /// The format.
     pub format: Format,
     /// What was assumed, and what could therefore not be checked.
@@ -49,7 +49,7 @@ pub struct Source {
     pub fault: Option<Fault>,
 }
 
-impl Source {
+impl ImportSource {
     /// Puts the notes before the other remarks.
     fn new(format: Format, mut remarks: Vec<Remark>, fault: Option<Fault>) -> Self {
         remarks.sort_by_key(|remark| !remark.is_note);
@@ -75,13 +75,13 @@ impl Source {
 /// A history, and all that its import has noticed.
 pub(crate) struct ParsedFile<H> {
     pub(crate) history: H,
-    pub(crate) source: Source,
+    pub(crate) source: ImportSource,
     pub(crate) hints: Hints,
     pub(crate) places: Places,
 }
 
 impl<H> ParsedFile<H> {
-    pub(crate) fn new(history: H, source: Source) -> Self {
+    pub(crate) fn new(history: H, source: ImportSource) -> Self {
         Self {
             history,
             source,
@@ -350,7 +350,7 @@ pub(crate) fn interpret(
     remarks.extend(paired.unused_fields(object));
     remarks.extend(paired.mapped.remark());
     remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
-    let source = Source::new(
+    let source = ImportSource::new(
         paired.format(format),
         remarks,
         paired.operations.fault.take(),
@@ -389,7 +389,7 @@ pub(crate) fn keep_verbatim(
     let history = verbatim::interpret(&mut operations, are_pairs);
     remarks.extend(are_pairs.then(Remark::keyed));
     remarks.extend(Remark::skipped(extras.skipped));
-    let source = Source::new(format, remarks, operations.fault.take());
+    let source = ImportSource::new(format, remarks, operations.fault.take());
     Ok(ParsedFile {
         history,
         source,
@@ -420,7 +420,7 @@ pub(crate) fn read_sessions(
     );
     Ok(ParsedFile::new(
         history,
-        Source::new(Format::Records, vec![remark], None),
+        ImportSource::new(Format::Records, vec![remark], None),
     ))
 }
 

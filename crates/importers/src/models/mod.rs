@@ -122,7 +122,7 @@ pub enum UntestedReason {
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ModelResult {
     /// The history with its verdict.
-    pub judged: Judged<Exchange>,
+    pub checked: Judged<Exchange>,
     /// The names of the fields that the model did not read.
     pub unused: BTreeSet<String>,
     /// The fields that it has read neither in requests nor in responses, or of which only some texts have roles.
@@ -157,7 +157,7 @@ impl ModelResult {
     /// Whether only the very first operation of keys is refused, which another initial state could explain.
     pub fn fails_at_once(&self) -> bool {
         let mut ends = self
-            .judged
+            .checked
             .verdict
             .violations
             .iter()
@@ -282,7 +282,7 @@ impl BuiltIn {
             conventions.sort_by_key(is_next);
         }
         Ok(ModelResult {
-            judged: check_calls(history, &calls, &mut model, budget)?,
+            checked: check_calls(history, &calls, &mut model, budget)?,
             unread: unread.map(|path| path.text.clone()).collect(),
             unused: unused
                 .map(|path| name_in_file(path, &schema).to_owned())

@@ -6,14 +6,14 @@ use sibcheck_checkers::{Claim, transactions::Level};
 
 /// A claim, or an isolation level. `causal` and `linearizable` are both, and count as claims here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Claimed {
+pub enum ClaimOrLevel {
     /// A claim.
     Claim(Claim),
     /// An isolation level.
     Level(Level),
 }
 
-impl Claimed {
+impl ClaimOrLevel {
     /// The names of the isolation levels, for messages.
     pub fn levels() -> String {
         let names: Vec<_> = Level::ALL.iter().map(|level| level.name()).collect();
@@ -52,7 +52,7 @@ impl Claimed {
     }
 }
 
-impl fmt::Display for Claimed {
+impl fmt::Display for ClaimOrLevel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Claim(claim) => claim.fmt(f),
@@ -61,7 +61,7 @@ impl fmt::Display for Claimed {
     }
 }
 
-impl FromStr for Claimed {
+impl FromStr for ClaimOrLevel {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {

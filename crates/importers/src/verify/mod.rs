@@ -22,12 +22,12 @@ mod results;
 
 use std::io::{self, Read};
 
-pub use claimed::Claimed;
+pub use claimed::ClaimOrLevel;
 pub use options::{Options, OwnModel};
 pub use questions::reference;
-pub use results::{Error, Found, Judgement};
+pub use results::{Error, HistoryVerdicts, Verification};
 
-pub use crate::import::pipeline::Source;
+pub use crate::import::pipeline::ImportSource;
 
 use crate::import::Remark;
 use reading::Reading;
@@ -60,7 +60,7 @@ impl Input for &[u8] {
 /// # Errors
 ///
 /// When the history cannot be read, or does not fit the options.
-pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Judgement, Error> {
+pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Verification, Error> {
     let reading = Reading::of(input, options.clone());
     #[cfg(feature = "foreign-formats")]
     let reading = reading.map_err(|error| files::with_advice(error, input, options));
@@ -91,7 +91,7 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Judgement, Err
         source.remarks.extend(remarks);
     }
     if let Some(why) = withheld
-        && let Found::Judged(checked) = &mut verification.found
+        && let HistoryVerdicts::OneClaim(checked) = &mut verification.found
     {
         checked.withhold(why);
     }

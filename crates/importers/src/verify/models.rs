@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{Claim, history::Status, sequential::History};
 
-use super::{Error, Found, Input, Options, OwnModel, files, reading::Reading};
+use super::{Error, HistoryVerdicts, Input, Options, OwnModel, files, reading::Reading};
 use crate::{
     import::{Format, OutcomeWord, Remark, Role, pipeline::ParsedFile},
     models::{self, BuiltIn, Convention, ModelResult},
@@ -56,7 +56,7 @@ pub(super) fn check<'a>(
     remarks.extend(limits(model, &of_model, &result));
     remarks.append(&mut result.explanation);
     remarks.push(Remark::new("model", "model", model.to_string()));
-    let found = Found::Judged(Box::new(result.judged.clone()));
+    let found = HistoryVerdicts::OneClaim(Box::new(result.checked.clone()));
     Ok(Reading {
         hints: file.hints,
         places: file.places,
@@ -83,7 +83,7 @@ pub(super) fn check_own<'a>(
         ..Reading::new(
             input,
             options,
-            Found::Judged(Box::new(checked)),
+            HistoryVerdicts::OneClaim(Box::new(checked)),
             Some(source),
         )
     })
@@ -110,14 +110,14 @@ fn refuse_options_of_objects(options: &Options<'_>, model: Option<BuiltIn>) -> R
 fn limits(model: BuiltIn, options: &models::Options, result: &ModelResult) -> Vec<Remark> {
     let mut remarks = Vec::new();
     let mut assume = |kind, text: &str| remarks.push(Remark::new(kind, "assumed", text.to_owned()));
-    let operations = result.judged.history.operations.iter();
+    let operations = result.checked.history.operations.iter();
     let count = |status| {
         operations
             .clone()
             .filter(|each| each.status == status)
             .count()
     };
-    let is_violated = !result.judged.verdict.violations.is_empty();
+    let is_violated = !result.checked.verdict.violations.is_empty();
     let failed = count(Status::Fail);
     if failed > 0
         && matches!(

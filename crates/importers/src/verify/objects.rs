@@ -7,11 +7,11 @@ use sibcheck_checkers::{
     transactions,
 };
 
-use super::{Claimed, Error, Found, Options};
+use super::{ClaimOrLevel, Error, HistoryVerdicts, Options};
 use crate::import;
 
 /// Checks a history by the rules of its object.
-pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Found, Error> {
+pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<HistoryVerdicts, Error> {
     let found = match history {
         AnyHistory::Siblings(history) => siblings(options, history),
         AnyHistory::Registers(history) => registers(options, history),
@@ -22,7 +22,10 @@ pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Found,
 }
 
 /// Checks transactions for the claimed isolation level, or for every level.
-fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Found, String> {
+fn isolation(
+    options: &Options<'_>,
+    history: transactions::History,
+) -> Result<HistoryVerdicts, String> {
     if options.replica_monotonic {
         return Err(
             "these are transactions, and --replica-monotonic applies only to siblings; leave it out"
@@ -30,8 +33,8 @@ fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Fo
         );
     }
     let level = match options.claim {
-        Some(Claimed::Claim(Claim::Convergent)) if options.allows_any_claim => None,
-        claimed => claimed.map(Claimed::level).transpose()?,
+        Some(ClaimOrLevel::Claim(Claim::Convergent)) if options.allows_any_claim => None,
+        claimed => claimed.map(ClaimOrLevel::level).transpose()?,
     };
     let claimed = history.tables.claimed();
     let level = match history.header.claim {
@@ -46,13 +49,13 @@ fn isolation(options: &Options<'_>, history: transactions::History) -> Result<Fo
         Some(_) => claimed,
     };
     let checked = transactions::check_with_repeats(history, level, options.budget.steps);
-    Ok(Found::Judged(Box::new(
+    Ok(HistoryVerdicts::OneClaim(Box::new(
         checked.map_err(|repeated| repeated.to_string())?,
     )))
 }
 
 /// Checks a history of siblings.
-fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
+fn siblings(options: &Options<'_>, history: History) -> Result<HistoryVerdicts, String> {
     let claim = options
         .claim()?
         .or(history.header.claim)
@@ -65,7 +68,7 @@ fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
     if options.strongest {
         let strongest = strongest(&history).map_err(contradicts)?.into();
         let history = Arc::new(history);
-        return Ok(Found::Strongest { history, strongest });
+        return Ok(HistoryVerdicts::Strongest { history, strongest });
     }
     let promise = Promise {
         claim,
@@ -73,11 +76,17 @@ fn siblings(options: &Options<'_>, history: History) -> Result<Found, String> {
     };
     let verdict = judge(&history, promise).map_err(contradicts)?;
     let history = Arc::new(history);
-    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+    Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
+        history,
+        verdict,
+    })))
 }
 
 /// Checks a history of registers.
-fn registers(options: &Options<'_>, mut history: registers::History) -> Result<Found, String> {
+fn registers(
+    options: &Options<'_>,
+    mut history: registers::History,
+) -> Result<HistoryVerdicts, String> {
     if options.preloaded {
         import::objects::initial::preload(&mut history);
     }
@@ -89,7 +98,7 @@ fn registers(options: &Options<'_>, mut history: registers::History) -> Result<F
     }
     if options.strongest {
         let verdicts = registers::judge_all_claims(&history, options.budget);
-        return Ok(Found::ByClaim {
+        return Ok(HistoryVerdicts::ByClaim {
             verdicts: verdicts.map_err(contradicts)?,
             history: Arc::new(history),
         });
@@ -98,19 +107,22 @@ fn registers(options: &Options<'_>, mut history: registers::History) -> Result<F
     let claim = claim.unwrap_or(Claim::Linearizable);
     if !registers::CLAIMS.contains(&claim) {
         let checked = transactions::check_registers(&history, claim, options.budget.steps);
-        return Ok(Found::Judged(Box::new(
+        return Ok(HistoryVerdicts::OneClaim(Box::new(
             checked.map_err(|why| format!("--claim {claim}: {why}"))?,
         )));
     }
     let verdict = registers::judge_claim(&history, claim, options.budget).map_err(contradicts)?;
     let history = Arc::new(history);
-    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+    Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
+        history,
+        verdict,
+    })))
 }
 
 /// Checks a history of an object whose clients only ask and get an answer.
-fn calls(options: &Options<'_>, history: calls::History) -> Result<Found, String> {
+fn calls(options: &Options<'_>, history: calls::History) -> Result<HistoryVerdicts, String> {
     if options.strongest {
-        return Ok(Found::CallsByClaim {
+        return Ok(HistoryVerdicts::CallsByClaim {
             verdicts: calls::judge_all_claims(&history).map_err(contradicts)?,
             history: Arc::new(history),
         });
@@ -155,7 +167,10 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<Found, String
     }
     let verdict = calls::judge(&history, promise).map_err(contradicts)?;
     let history = Arc::new(history);
-    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+    Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
+        history,
+        verdict,
+    })))
 }
 
 /// The message for a history that contradicts itself.

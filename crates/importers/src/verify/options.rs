@@ -8,7 +8,7 @@ use sibcheck_checkers::{
     transactions::Level,
 };
 
-use super::{Claimed, Error, Input};
+use super::{ClaimOrLevel, Error, Input};
 use crate::{
     import::{
         self, FieldRole, Filter, OutcomeWord, Role,
@@ -43,7 +43,7 @@ pub trait OwnModel {
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub struct Options<'a> {
     /// The claim or level to check.
-    pub claim: Option<Claimed>,
+    pub claim: Option<ClaimOrLevel>,
     /// Whether a claim that an object lacks is checked as far as it applies. Otherwise it is an error.
     pub allows_any_claim: bool,
     /// The level for transactions, if neither the user nor the file names one.
@@ -87,7 +87,7 @@ pub struct Options<'a> {
 impl Options<'_> {
     /// The claim for a history that is not of transactions.
     pub(super) fn claim(&self) -> Result<Option<Claim>, String> {
-        self.claim.map(Claimed::claim).transpose()
+        self.claim.map(ClaimOrLevel::claim).transpose()
     }
 
     /// The roles of fields, with those that they keep.

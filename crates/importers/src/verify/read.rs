@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use sibcheck_checkers::{AnyJudged, Claim, Outcome, format::AnyHistory, history::OpId};
 
 use super::{
-    Claimed, Error, Found, Input, Options,
+    ClaimOrLevel, Error, HistoryVerdicts, Input, Options,
     files::{self, FileContent},
     models, objects,
     reading::Reading,
@@ -61,7 +61,7 @@ impl<'a> Reading<'a> {
             .extend(unused_options(&options, &file.history));
         let is_about_sessions = is_about_sessions(&options, &file.history);
         let mut found = objects::check(&options, file.history)?;
-        if is_about_sessions && let Found::Judged(checked) = &mut found {
+        if is_about_sessions && let HistoryVerdicts::OneClaim(checked) = &mut found {
             demand_sessions(&mut **checked);
         }
         Ok(Self {
@@ -75,9 +75,11 @@ impl<'a> Reading<'a> {
 /// Whether the claim adds only guarantees for sessions. Transactions can break causality without any.
 fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
     match options.claim {
-        Some(Claimed::Claim(Claim::Causal)) => matches!(history, AnyHistory::Registers(_)),
-        Some(Claimed::Claim(claim)) => Claim::Session.implies(claim) && !claim.adds().is_empty(),
-        Some(Claimed::Level(level)) => level.adds_only_sessions(),
+        Some(ClaimOrLevel::Claim(Claim::Causal)) => matches!(history, AnyHistory::Registers(_)),
+        Some(ClaimOrLevel::Claim(claim)) => {
+            Claim::Session.implies(claim) && !claim.adds().is_empty()
+        }
+        Some(ClaimOrLevel::Level(level)) => level.adds_only_sessions(),
         None => false,
     }
 }

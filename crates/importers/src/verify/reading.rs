@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{AnyJudged, Invariant, Outcome};
 
-use super::{Found, Input, Judgement, Options, Source};
+use super::{HistoryVerdicts, ImportSource, Input, Options, Verification};
 use crate::{
     import::{
         Remark,
@@ -16,7 +16,7 @@ use crate::{
 pub(super) struct Reading<'a> {
     pub(super) input: &'a dyn Input,
     pub(super) options: Options<'a>,
-    pub(super) verification: Judgement,
+    pub(super) verification: Verification,
     pub(super) hints: Hints,
     #[cfg_attr(
         not(feature = "foreign-formats"),
@@ -33,13 +33,13 @@ impl<'a> Reading<'a> {
     pub(super) fn new(
         input: &'a dyn Input,
         options: Options<'a>,
-        found: Found,
-        source: Option<Source>,
+        found: HistoryVerdicts,
+        source: Option<ImportSource>,
     ) -> Self {
         Self {
             input,
             options,
-            verification: Judgement { found, source },
+            verification: Verification { found, source },
             hints: Hints::default(),
             places: Places::default(),
             model: None,
@@ -50,7 +50,7 @@ impl<'a> Reading<'a> {
     /// The history with its verdict, unless all claims were checked.
     pub(super) fn checked(&self) -> Option<&dyn AnyJudged> {
         match &self.verification.found {
-            Found::Judged(checked) => Some(&**checked),
+            HistoryVerdicts::OneClaim(checked) => Some(&**checked),
             _ => None,
         }
     }

@@ -49,7 +49,7 @@ impl Reading<'_> {
                 .iter()
                 .all(|flag| matches!(flag, Flag::Model(_) | Flag::Convention(_)))
         {
-            let mut file = ParsedFile::new(copy(&result.judged.history, key), source);
+            let mut file = ParsedFile::new(copy(&result.checked.history, key), source);
             file.hints.clone_from(&self.hints);
             return Some(models::check(
                 self.input,

@@ -7,23 +7,23 @@ use sibcheck_checkers::{
     strongest::Strongest,
 };
 
-use super::Source;
+use super::ImportSource;
 use crate::import::ImportError;
 
 /// A history with its verdict.
 #[derive(Debug)]
-pub struct Judgement {
+pub struct Verification {
     /// The history and the result.
-    pub found: Found,
+    pub found: HistoryVerdicts,
     /// How it was read, or `None` for a history in sibcheck's own format.
-    pub source: Option<Source>,
+    pub source: Option<ImportSource>,
 }
 
 /// A history and the result of checking it.
 #[derive(Debug)]
-pub enum Found {
+pub enum HistoryVerdicts {
     /// The verdict on one claim.
-    Judged(Box<dyn AnyJudged>),
+    OneClaim(Box<dyn AnyJudged>),
     /// The verdicts on every claim, for a history of siblings.
     Strongest {
         /// The history.
@@ -47,11 +47,11 @@ pub enum Found {
     },
 }
 
-impl Found {
+impl HistoryVerdicts {
     /// The outcome.
     pub fn outcome(&self) -> Outcome {
         match self {
-            Self::Judged(checked) => checked.outcome(),
+            Self::OneClaim(checked) => checked.outcome(),
             Self::Strongest { strongest, .. } => strongest.outcome(),
             Self::ByClaim { verdicts, .. } => verdicts.outcome(),
             Self::CallsByClaim { verdicts, .. } => verdicts.outcome(),

@@ -6,7 +6,7 @@ use std::fmt::{self, Write};
 use sibcheck_base::outside;
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
-use sibcheck_results::{Found, Judgement, VerifyResult};
+use sibcheck_results::{HistoryVerdicts, Verification, VerifyResult};
 
 use crate::writer::Canvas;
 
@@ -58,12 +58,12 @@ pub(super) fn write_verified(
 
 fn write_verification(
     out: &mut String,
-    verification: &Judgement,
+    verification: &Verification,
     (canvas, others): (Option<Canvas>, Others),
     width: usize,
 ) -> fmt::Result {
     match &verification.found {
-        Found::Judged(checked) => {
+        HistoryVerdicts::OneClaim(checked) => {
             let picture = picture(&**checked, "", canvas);
             let error = verification
                 .source
@@ -77,13 +77,13 @@ fn write_verification(
             };
             write_history(out, &**checked, (&picture, &scope), others, width)?;
         }
-        Found::Strongest { history, strongest } => {
+        HistoryVerdicts::Strongest { history, strongest } => {
             write_strongest(out, history, strongest, others, width)?;
         }
-        Found::ByClaim { history, verdicts } => {
+        HistoryVerdicts::ByClaim { history, verdicts } => {
             write_claims(out, history, verdicts, others, width)?;
         }
-        Found::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CallsByClaim { history, verdicts } => {
             write_claims(out, history, verdicts, others, width)?;
         }
     }

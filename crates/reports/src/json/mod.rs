@@ -13,8 +13,8 @@ use sibcheck_campaign::{
 use sibcheck_checkers::Outcome;
 use sibcheck_importers::import::Remark;
 use sibcheck_results::{
-    Basis, Found, Judgement, ProgramFigures, Proof, ReplayResult, Report, SubjectResult,
-    VerifyResult,
+    Basis, HistoryVerdicts, ProgramFigures, Proof, ReplayResult, Report, SubjectResult,
+    Verification, VerifyResult,
     cases::{self, CaseFile},
     caveats::caveats,
     conform::{self, CaseResult, ConformCase},
@@ -144,20 +144,20 @@ fn verify(verified: &VerifyResult) -> Json {
 }
 
 /// The verdict on a history.
-pub fn verification(verification: &Judgement) -> Json {
+pub fn verification(verification: &Verification) -> Json {
     json!(verify_report(verification))
 }
 
-fn verify_report(verification: &Judgement) -> objects::VerifyReport {
+fn verify_report(verification: &Verification) -> objects::VerifyReport {
     let (operations, verdict) = match &verification.found {
-        Found::Judged(checked) => (checked.operations(), checked.to_json()),
-        Found::Strongest { history, strongest } => {
+        HistoryVerdicts::OneClaim(checked) => (checked.operations(), checked.to_json()),
+        HistoryVerdicts::Strongest { history, strongest } => {
             (history.operations.len(), strongest.to_json(history))
         }
-        Found::ByClaim { history, verdicts } => {
+        HistoryVerdicts::ByClaim { history, verdicts } => {
             (history.operations.len(), verdicts.to_json(history))
         }
-        Found::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CallsByClaim { history, verdicts } => {
             (history.operations.len(), verdicts.to_json(history))
         }
     };
@@ -175,12 +175,12 @@ fn verify_report(verification: &Judgement) -> objects::VerifyReport {
             remedy: error.remedy,
         }),
     });
-    let (verdict, strongest) = if import.is_some() || matches!(verification.found, Found::Judged(_))
-    {
-        (Some(verdict), None)
-    } else {
-        (None, Some(verdict))
-    };
+    let (verdict, strongest) =
+        if import.is_some() || matches!(verification.found, HistoryVerdicts::OneClaim(_)) {
+            (Some(verdict), None)
+        } else {
+            (None, Some(verdict))
+        };
     objects::VerifyReport {
         schema_version: SCHEMA_VERSION,
         file: None,

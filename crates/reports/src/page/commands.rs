@@ -9,7 +9,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
 use sibcheck_importers::import::Remark;
 use sibcheck_results::{
-    Found, LibraryResult, Report, VerifyResult,
+    HistoryVerdicts, LibraryResult, Report, VerifyResult,
     conform::{self, CaseResult},
 };
 
@@ -190,7 +190,7 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
         }
     };
     let (title, content) = match &verification.found {
-        Found::Judged(checked) => {
+        HistoryVerdicts::OneClaim(checked) => {
             let caveat = crate::levels::caveat(&**checked)
                 .map(|caveat| format!("Claim {}{caveat}", checked.claim_name()));
             (
@@ -198,11 +198,15 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
                 proof::checked_history(&**checked, "", at),
             )
         }
-        Found::Strongest { history, strongest } => {
+        HistoryVerdicts::Strongest { history, strongest } => {
             (None, proof::by_claim(history, strongest.by_claim(), at))
         }
-        Found::ByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
-        Found::CallsByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
+        HistoryVerdicts::ByClaim { history, verdicts } => {
+            (None, proof::by_claim(history, verdicts, at))
+        }
+        HistoryVerdicts::CallsByClaim { history, verdicts } => {
+            (None, proof::by_claim(history, verdicts, at))
+        }
     };
     let outcome = verification.found.outcome();
     if let Some(error) = error

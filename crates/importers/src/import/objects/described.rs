@@ -5,14 +5,14 @@ use sibcheck_checkers::calls::Model;
 
 /// What a history is about, where nothing in it tells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Described {
+pub enum DeclaredObject {
     /// Registers.
     Registers,
     /// Another object.
     Calls(Model),
 }
 
-impl Described {
+impl DeclaredObject {
     /// Everything that the files of other tools can be about.
     pub const ALL: [Self; 8] = [
         Self::Registers,
@@ -34,4 +34,4 @@ impl Described {
     }
 }
 
-named!(Described, "object");
+named!(DeclaredObject, "object");

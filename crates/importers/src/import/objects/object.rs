@@ -7,7 +7,7 @@ use sibcheck_checkers::{
 
 use super::{calls, transactions::has_balances};
 use crate::import::{
-    Described, ImportError, ImportSettings,
+    DeclaredObject, ImportError, ImportSettings,
     mapping::{
         columns::{Column, Columns},
         event::{Function, RecordedEvent},
@@ -30,13 +30,15 @@ pub(crate) enum ObjectKind {
 impl ObjectKind {
     /// The object that the user or the header names.
     pub(crate) const fn named(
-        by_user: Option<Described>,
+        by_user: Option<DeclaredObject>,
         by_header: Option<plain::Object>,
     ) -> Option<Self> {
         Some(match (by_user, by_header) {
-            (Some(Described::Calls(model)), _) => Self::Calls(model),
+            (Some(DeclaredObject::Calls(model)), _) => Self::Calls(model),
             (_, Some(plain::Object::Siblings)) => Self::Siblings,
-            (Some(Described::Registers), _) | (_, Some(plain::Object::Register)) => Self::Registers,
+            (Some(DeclaredObject::Registers), _) | (_, Some(plain::Object::Register)) => {
+                Self::Registers
+            }
             (None, None) => return None,
         })
     }
