@@ -419,7 +419,7 @@ impl SavedCase {
             verify::Error::Io(error) => self.unreadable(error),
             other => self.malformed(&other),
         })?;
-        if let Some(error) = verification.source.and_then(|source| source.fault) {
+        if let Some(error) = verification.source.and_then(|source| source.error) {
             return Err(self.malformed(&error));
         }
         let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {

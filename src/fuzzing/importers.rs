@@ -83,7 +83,7 @@ pub fn run(data: &[u8]) {
 fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
     let ImportedHistory {
         history,
-        fault,
+        error,
         remarks,
         ..
     } = match import(file, "bytes of a fuzzer", options) {
@@ -96,7 +96,7 @@ fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
     for remark in remarks {
         assert_harmless_line(&remark.text);
     }
-    if let Some(error) = fault {
+    if let Some(error) = error {
         assert_harmless_line(&error.to_string());
     }
     match history {

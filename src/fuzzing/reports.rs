@@ -112,7 +112,7 @@ fn files(data: &[u8]) {
             let source = Some(ImportSource {
                 format: import.format,
                 remarks: import.remarks,
-                fault: import.fault,
+                error: import.error,
             });
             if let Some(found) = found {
                 check_reports(Verification { found, source });

@@ -268,7 +268,7 @@ impl Check {
         let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
-        let error = verification.source.and_then(|source| source.fault);
+        let error = verification.source.and_then(|source| source.error);
         match (checked.outcome(), error) {
             (Outcome::Valid, None) => Ok(()),
             (Outcome::Valid, Some(error)) => Err(Problem::unknown(error)),

@@ -11,7 +11,7 @@ use sibcheck_importers::import::{ImportError, Options, import};
 /// What a file is found to be, by the claim: the object, the outcome, and what is violated.
 fn found(text: &str, claim: Claim) -> (Model, Outcome, Vec<Invariant>) {
     let import = import(text.as_bytes(), "sample", &Options::default()).unwrap();
-    assert_eq!(import.fault, None, "{text}");
+    assert_eq!(import.error, None, "{text}");
     let AnyHistory::Calls(history) = import.history else {
         panic!("a history of another object: {text}");
     };
@@ -487,7 +487,7 @@ fn fields_are_used_or_named() {
         "these fields were not used: clock, shard"
     );
     let error = read(&keyed.replace(r#""value":[5]"#, r#""list":[5]"#))
-        .fault
+        .error
         .unwrap();
     assert!(
         error.line == 6 && error.problem.contains("no field"),
@@ -517,7 +517,7 @@ fn events_may_span_the_pieces_of_a_long_file() {
             panic!("a history of another object");
         };
         assert_eq!(history.operations.len(), 30_000);
-        let line = import.fault.map_or(1, |error| error.line);
+        let line = import.error.map_or(1, |error| error.line);
         assert_eq!(line, 60_000 * lines_each + 1);
     }
 }

@@ -15,7 +15,7 @@ use crate::support;
 fn register_outcome(text: &str) -> Result<Outcome, String> {
     let imported = import(text.as_bytes(), "given", &Options::default());
     let imported = imported.map_err(|error| error.to_string())?;
-    if let Some(error) = imported.fault {
+    if let Some(error) = imported.error {
         return Err(error.to_string());
     }
     let AnyHistory::Registers(history) = imported.history else {

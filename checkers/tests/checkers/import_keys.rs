@@ -6,7 +6,7 @@ use sibcheck_importers::import::{Options, import};
 /// The keys that lines name, and what is told of those that are written in several ways.
 fn keys(lines: &str) -> (Vec<Name>, Option<String>) {
     let import = import(lines.as_bytes(), "a test", &Options::default()).unwrap();
-    assert_eq!(import.fault, None, "{lines}");
+    assert_eq!(import.error, None, "{lines}");
     let alike = import
         .remarks
         .iter()

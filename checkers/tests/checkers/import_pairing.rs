@@ -44,7 +44,7 @@ fn statuses(import: &ImportedHistory, client: &str) -> Vec<Status> {
 /// The line of what is wrong, and that of all that was read nothing is violated.
 fn astray(lines: &str, expected: &str) -> (u64, ImportedHistory) {
     let import = read(lines);
-    let error = import.fault.clone().unwrap_or_else(|| panic!("{lines}"));
+    let error = import.error.clone().unwrap_or_else(|| panic!("{lines}"));
     assert!(error.problem.contains(expected), "{error}");
     assert!(error.problem.contains("came late, or twice"), "{error}");
     assert_ne!(outcome(&import), Outcome::Violated, "{lines}");
@@ -63,7 +63,7 @@ const ANSWERED_TWICE: &str = r#"{"type":"invoke","client":"c1","f":"read"}
 #[test]
 fn an_answer_that_comes_twice_ends_what_is_known_of_its_client() {
     let alone = read(ANSWERED_TWICE);
-    assert_eq!((outcome(&alone), alone.fault), (Outcome::Violated, None));
+    assert_eq!((outcome(&alone), alone.error), (Outcome::Violated, None));
     let surplus = format!("{ANSWERED_TWICE}{{\"type\":\"ok\",\"client\":\"c1\",\"value\":1}}\n");
     let (line, import) = astray(&surplus, "expected an invocation by c1");
     assert_eq!(line, 7);
@@ -91,7 +91,7 @@ fn an_answer_to_something_else_is_no_answer() {
     // What names the same in other words is the answer.
     let same = late.replace("\"f\":\"get\"", "\"f\":\"set\"");
     let import = read(&same);
-    assert_eq!(import.fault, None);
+    assert_eq!(import.error, None);
     assert_eq!(statuses(&import, "c1"), [Status::Info, Status::Ok]);
     assert!(has_remark(&import, "asked_again", "1 operations"));
     for log in [
@@ -132,7 +132,7 @@ fn duplicate_responses_with_siblings_are_reported_too() {
     let AnyHistory::Siblings(history) = &import.history else {
         panic!()
     };
-    assert_eq!(import.fault.unwrap().line, 5);
+    assert_eq!(import.error.unwrap().line, 5);
     assert!(
         history
             .operations
@@ -149,7 +149,7 @@ fn duplicate_responses_with_siblings_are_reported_too() {
         "{\"type\":\"ok\",\"client\":\"c1\",\"siblings\":[]}",
         "{\"type\":\"ok\",\"client\":\"c1\",\"f\":\"write\"}",
     );
-    let error = read(&other).fault.unwrap();
+    let error = read(&other).error.unwrap();
     assert!(error.problem.contains("found one to a write"), "{error}");
     assert_eq!(error.line, 4);
 }
@@ -292,7 +292,7 @@ fn any_number_of_colons_and_blanks_may_precede_a_function() {
     let import = read(&format!(
         r#"{{"type":"invoke","client":1,"f":"{name}","value":1}}"#
     ));
-    assert_eq!(import.fault, None);
+    assert_eq!(import.error, None);
 }
 
 #[test]

@@ -101,7 +101,7 @@ fn found(bytes: &[u8], options: &Options) -> ImportResult {
             history: AnyHistory::Transactions(_),
             ..
         }) => ImportResult::Of("transactions"),
-        Ok(import) => match &import.fault {
+        Ok(import) => match &import.error {
             Some(error) => ImportResult::Malformed(outcome(&import), error.line),
             None => ImportResult::Checked(outcome(&import)),
         },
@@ -298,6 +298,6 @@ fn events_of_others_are_no_events() {
         2023-01-10 10:06:45,020{GMT}\tINFO\t[n0 stderr] maelstrom.process: 0\t:ok\t:read\t99\n\
         2023-01-10 10:06:45,020{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:ok\t:write\t1\n";
     let import = import(text.as_bytes(), "log", &Options::default()).unwrap();
-    assert_eq!(import.fault, None);
+    assert_eq!(import.error, None);
     assert!(has_remark(&import, "skipped", "2 lines"));
 }

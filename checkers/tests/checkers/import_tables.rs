@@ -60,7 +60,7 @@ fn tables_are_read_in_the_forms_in_which_they_are_saved() {
             let text = form(text);
             let import = read(&text);
             assert_eq!(
-                (import.format, import.fault.clone()),
+                (import.format, import.error.clone()),
                 (Format::Records, None),
                 "{text}"
             );
@@ -160,7 +160,7 @@ fn logs_that_were_joined_are_sorted_by_their_times() {
     assert!(has_remark(&as_listed, "order_only", ""));
     let backwards = logs.replace("\"time\": 5", "\"time\": 1.5");
     let error = import(backwards.as_bytes(), "test", &Options::default()).unwrap_err();
-    let ImportError::Fault(error) = error else {
+    let ImportError::Line(error) = error else {
         panic!("{error}")
     };
     assert_eq!(error.line, 3);
@@ -243,7 +243,7 @@ fn events_are_read_alike_however_their_parts_are_called() {
         for (text, expected) in [(stale, Outcome::Violated), (fresh, Outcome::Valid)] {
             for text in [edn(&text), text] {
                 let import = read(&text);
-                assert_eq!(import.fault, None, "{text}");
+                assert_eq!(import.error, None, "{text}");
                 assert_eq!(outcome(&import), expected, "{text}");
             }
         }

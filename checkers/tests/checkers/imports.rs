@@ -53,7 +53,7 @@ fn outcome(import: &ImportedHistory) -> (Outcome, Vec<String>) {
 fn a_register_in_edn() {
     let import = read("register.edn");
     assert_eq!(import.format, Format::JepsenEdn);
-    assert_eq!(import.fault, None);
+    assert_eq!(import.error, None);
     assert!(has_remark(&import, "failures_say_nothing", ": 1;"));
     assert!(has_remark(&import, "skipped", "1 lines"));
     assert_eq!(of_registers(&import).operations.len(), 4);
@@ -103,15 +103,15 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
         1 :invoke :read nil\n1 :ok :read 123\n1 :invoke :cas [123 4]\n1 :ok :cas [123 4]\n\
         2 :invoke :read nil\n2 :ok :read 4\n";
     let whole = import(log.as_bytes(), "whole", &Options::default()).unwrap();
-    assert_eq!((outcome(&whole).0, whole.fault), (Outcome::Valid, None));
+    assert_eq!((outcome(&whole).0, whole.error), (Outcome::Valid, None));
     let line = |end: usize| log[..end].lines().count() as u64;
     for end in 0..log.len() {
         let error = match import(&log.as_bytes()[..end], "cut off", &Options::default()) {
             Ok(import) => {
                 assert_ne!(outcome(&import).0, Outcome::Violated, "{:?}", &log[..end]);
-                import.fault
+                import.error
             }
-            Err(ImportError::Fault(error)) => Some(error),
+            Err(ImportError::Line(error)) => Some(error),
             Err(ImportError::Unrecognised { .. }) => None,
             Err(error) => panic!("{:?}: {error}", &log[..end]),
         };
@@ -138,7 +138,7 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
             whole.split([' ', ':']).nth(4).unwrap()
         );
         let import = import(log.as_bytes(), "without a line feed", &Options::default()).unwrap();
-        assert_eq!(import.fault, None, "{log:?}");
+        assert_eq!(import.error, None, "{log:?}");
     }
     // Another object is one, whether its last line is ended or not.
     for log in ["0 :invoke :juggle 5", "0 :invoke :juggle 5\n"] {
@@ -258,7 +258,7 @@ fn errors_name_their_line_and_what_came_before_is_kept() {
         let end = broken.trim_ascii_end().len() - 5;
         broken.truncate(end);
         let import = import(broken.as_slice(), name, &Options::default()).unwrap();
-        let error = import.fault.clone().unwrap();
+        let error = import.error.clone().unwrap();
         assert_eq!(error.line, lines - 1, "{name}: {error}");
         let (outcome, sentences) = outcome(&import);
         assert_ne!(
@@ -310,7 +310,7 @@ fn integers_beyond_64_bits_are_never_rounded() {
 {"type":"invoke","client":1,"f":"read"}
 {"type":"ok","client":1,"value":1180591620717411303425}
 "#;
-    let Err(ImportError::Fault(error)) = import(lines.as_bytes(), "plain", &Options::default())
+    let Err(ImportError::Line(error)) = import(lines.as_bytes(), "plain", &Options::default())
     else {
         panic!("the integers were rounded");
     };

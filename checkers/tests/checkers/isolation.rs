@@ -23,7 +23,7 @@ const STEPS: u64 = 100_000_000;
 
 pub(super) fn read(text: &str) -> History {
     let imported = import(text.as_bytes(), "a test", &Options::default()).unwrap();
-    assert_eq!(imported.fault, None);
+    assert_eq!(imported.error, None);
     match imported.history {
         AnyHistory::Transactions(history) => history,
         other => panic!("{other:?}"),
@@ -222,7 +222,7 @@ fn ambiguous_histories_are_refused() {
     let imported = import(mixed.as_bytes(), "", &Options::default()).unwrap();
     assert!(
         imported
-            .fault
+            .error
             .unwrap()
             .to_string()
             .starts_with("line 2: key 1 is used both")

@@ -262,7 +262,7 @@ fn the_documents_examples_are_true() {
     let others = [&json[5], &json[7], &blocks("clojure")[0]];
     for block in others.into_iter().chain(blocks("text").last()) {
         let import = import(block.as_bytes(), "an example", &Options::default()).unwrap();
-        assert_eq!(import.fault, None, "{block}");
+        assert_eq!(import.error, None, "{block}");
     }
 }
 

@@ -28,12 +28,12 @@ fn verdict(path: &Path) -> (registers::History, registers::Verdict) {
     let bytes = fs::read(path).unwrap();
     let ImportedHistory {
         history,
-        fault,
+        error,
         remarks,
         ..
     } = import(bytes.as_slice(), &name, &Options::default())
         .unwrap_or_else(|error| panic!("{name}: {error}"));
-    assert_eq!(fault, None, "{name}");
+    assert_eq!(error, None, "{name}");
     assert!(!remarks.is_empty(), "{name}");
     let AnyHistory::Registers(history) = history else {
         panic!("{name} holds registers");

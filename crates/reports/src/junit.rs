@@ -365,7 +365,7 @@ fn add_verification(suite: &mut TestSuite, verification: &Verification) {
     for remark in &source.remarks {
         suite.add_property(property(remark.label, &remark.text));
     }
-    if let Some(error) = &source.fault {
+    if let Some(error) = &source.error {
         suite.add_test_case(inconclusive("whole file", &error.to_string()));
     }
 }

@@ -279,7 +279,7 @@ fn verify(verified: &VerifyResult) -> Item {
         }
     };
     let source = verification.source.as_ref();
-    let error = source.and_then(|source| source.fault.as_ref());
+    let error = source.and_then(|source| source.error.as_ref());
     if let Some(error) = error
         && verification.found.outcome() != Outcome::Violated
     {

@@ -86,7 +86,7 @@ fn verify_all(arguments: &Arguments, filter: Option<&dyn import::Filter>) -> Res
         exit = exit.and(exit_for(&verified.verification));
         match verified.verification {
             Ok(verification) => {
-                if let Some(error) = verification.source.and_then(|source| source.fault) {
+                if let Some(error) = verification.source.and_then(|source| source.error) {
                     let name = name_of(file, &options);
                     output::print_error(&format!("{name}: {error}; what came before was checked"));
                 }
@@ -108,7 +108,7 @@ fn exit_for(result: &Result<Verification, Failure>) -> Exit {
     };
     let exit = Exit::from(verification.found.outcome());
     match &verification.source {
-        Some(source) if source.fault.is_some() => exit.and(Exit::Usage),
+        Some(source) if source.error.is_some() => exit.and(Exit::Usage),
         _ => exit,
     }
 }

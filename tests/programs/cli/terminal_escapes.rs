@@ -308,7 +308,7 @@ fn nothing_that_others_recorded_acts() {
                     continue;
                 }
             };
-            if let Some(fault) = &import.fault {
+            if let Some(fault) = &import.error {
                 assert_harmless(&fault.to_string(), false, &text);
             }
             let found = match import.history {
@@ -326,7 +326,7 @@ fn nothing_that_others_recorded_acts() {
             let source = ImportSource {
                 format: import.format,
                 remarks: import.remarks,
-                fault: import.fault,
+                error: import.error,
             };
             assert_reported(found, Some(source), &text);
         }

@@ -10,7 +10,7 @@
 //!
 //! Only the text formats of `sessions` have no events, and are read by themselves.
 //!
-//! Reading stops at the first fault, and what came before it is kept and can be checked. Leaving out later events cannot
+//! Reading stops at the first error, and what came before it is kept and can be checked. Leaving out later events cannot
 //! make a correct store look wrong, since the operations in progress at that point get an unknown outcome.
 //!
 //! [`Remark`]s list what a format cannot express, so that a verdict does not claim more than was
@@ -210,7 +210,7 @@ pub struct ImportedHistory<H = AnyHistory> {
     /// What could be read.
     pub history: H,
     /// Why reading stopped before the end, and where.
-    pub fault: Option<Fault>,
+    pub error: Option<LineError>,
     /// What was assumed, and what could not be checked.
     pub remarks: Vec<Remark>,
 }
@@ -220,7 +220,7 @@ impl<H> From<pipeline::ParsedFile<H>> for ImportedHistory<H> {
         Self {
             format: file.source.format,
             history: file.history,
-            fault: file.source.fault,
+            error: file.source.error,
             remarks: file.source.remarks,
         }
     }
@@ -229,7 +229,7 @@ impl<H> From<pipeline::ParsedFile<H>> for ImportedHistory<H> {
 /// A line that does not have the form required by its format.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}; {remedy}")]
-pub struct Fault {
+pub struct LineError {
     /// The line, from 1.
     pub line: u64,
     /// What is wrong, and what was expected.
@@ -249,9 +249,9 @@ pub enum ImportError {
         /// The cause.
         source: io::Error,
     },
-    /// The first operation already has a fault.
+    /// The first operation already has an error.
     #[error(transparent)]
-    Fault(#[from] Fault),
+    Line(#[from] LineError),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
         "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. Say what it means, as in --function put=NAME, get=NAME, cas=NAME, setnx=NAME (a put if absent), acquire=NAME or contains=NAME, or choose a --model, such as mutex, counter, set or stream; docs/reference/foreign-formats.md and docs/models/sequential.md list the functions"
@@ -293,8 +293,8 @@ pub enum ImportError {
 /// # Errors
 ///
 /// When reading fails, the format is unknown, or not even the first operation can be read. When the
-/// file is the history of an unknown object, or it is unclear whether values are pairs. A later fault
-/// is no error, but part of the result.
+/// file is the history of an unknown object, or it is unclear whether values are pairs. An error in a
+/// later line is part of the result.
 pub fn import(
     reader: impl BufRead,
     origin: &str,

@@ -9,7 +9,7 @@ use sibcheck_checkers::{
 };
 
 use super::{
-    Fault, Format, ImportError, Options, Remark,
+    Format, ImportError, LineError, Options, Remark,
     mapping::{
         columns::Column,
         event::malformed,
@@ -46,17 +46,17 @@ pub struct ImportSource {
     /// What was assumed, and what could therefore not be checked.
     pub remarks: Vec<Remark>,
     /// Where reading stopped before the end, and why.
-    pub fault: Option<Fault>,
+    pub error: Option<LineError>,
 }
 
 impl ImportSource {
     /// Puts the notes before the other remarks.
-    fn new(format: Format, mut remarks: Vec<Remark>, fault: Option<Fault>) -> Self {
+    fn new(format: Format, mut remarks: Vec<Remark>, error: Option<LineError>) -> Self {
         remarks.sort_by_key(|remark| !remark.is_note);
         Self {
             format,
             remarks,
-            fault,
+            error,
         }
     }
 
@@ -353,7 +353,7 @@ pub(crate) fn interpret(
     let source = ImportSource::new(
         paired.format(format),
         remarks,
-        paired.operations.fault.take(),
+        paired.operations.error.take(),
     );
     Ok(ParsedFile {
         history,
@@ -389,7 +389,7 @@ pub(crate) fn keep_verbatim(
     let history = verbatim::interpret(&mut operations, are_pairs);
     remarks.extend(are_pairs.then(Remark::keyed));
     remarks.extend(Remark::skipped(extras.skipped));
-    let source = ImportSource::new(format, remarks, operations.fault.take());
+    let source = ImportSource::new(format, remarks, operations.error.take());
     Ok(ParsedFile {
         history,
         source,
@@ -406,7 +406,7 @@ pub(crate) fn read_sessions(
     options: &Options,
 ) -> Result<ParsedFile<AnyHistory>, ImportError> {
     if options.initial.is_some() || options.null_is_unknown {
-        return Err(ImportError::Fault(Fault {
+        return Err(ImportError::Line(LineError {
             line: 1,
             problem: format!("{} defines the initial value itself", syntax.name()),
             remedy: "leave --initial and --null out",
@@ -425,7 +425,7 @@ pub(crate) fn read_sessions(
 }
 
 /// Sorts the operations, and returns the notes on their order and pairing.
-fn order(operations: &mut Operations, format: Format) -> Result<Vec<Remark>, Fault> {
+fn order(operations: &mut Operations, format: Format) -> Result<Vec<Remark>, LineError> {
     let mut notes = vec![if operations.sort(format == Format::JepsenLog)? {
         Remark::note(
             Remark::SORTED,
@@ -448,13 +448,13 @@ fn order(operations: &mut Operations, format: Format) -> Result<Vec<Remark>, Fau
 }
 
 /// Why a file has no operations.
-fn nothing(operations: &mut Operations) -> Fault {
+fn nothing(operations: &mut Operations) -> LineError {
     let none = || malformed(1, "expected operations of clients, found none");
-    operations.fault.take().unwrap_or_else(none)
+    operations.error.take().unwrap_or_else(none)
 }
 
 /// Refuses records of which none has an end: its name was not understood.
-fn demand_ends(paired: &PairedFile) -> Result<(), Fault> {
+fn demand_ends(paired: &PairedFile) -> Result<(), LineError> {
     if paired
         .operations
         .list
@@ -463,7 +463,7 @@ fn demand_ends(paired: &PairedFile) -> Result<(), Fault> {
     {
         return Ok(());
     }
-    Err(Fault {
+    Err(LineError {
         line: paired.operations.line(0),
         problem: "expected the times at which operations ended, found none in the whole file"
             .to_owned(),

@@ -174,6 +174,6 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<HistoryVerdic
 }
 
 /// The message for a history that contradicts itself.
-fn contradicts(fault: impl Display) -> String {
-    format!("the history contradicts itself: {fault}")
+fn contradicts(error: impl Display) -> String {
+    format!("the history contradicts itself: {error}")
 }

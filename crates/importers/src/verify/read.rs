@@ -100,7 +100,7 @@ fn demand_sessions(checked: &mut dyn AnyJudged) {
 fn may_have_model(file: &ParsedFile<AnyHistory>) -> bool {
     use Role::{Condition, ExpectedLength, IfAbsent, IfPresent, Version};
     let mut hints = file.hints.iter();
-    file.source.fault.is_some()
+    file.source.error.is_some()
         || hints.any(|(path, hint)| match hint {
             // Only these versions may be conditions, as `where.revision` is.
             Hint::Role(Version) => path.contains('.') || path.eq_ignore_ascii_case("version"),

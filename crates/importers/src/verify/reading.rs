@@ -95,8 +95,8 @@ impl<'a> Reading<'a> {
     /// The line up to which the file was read.
     pub(super) fn last_line(&self) -> u64 {
         let source = self.verification.source.as_ref();
-        let fault = source.and_then(|source| source.fault.as_ref());
-        fault.map_or(u64::MAX, |fault| fault.line)
+        let error = source.and_then(|source| source.error.as_ref());
+        error.map_or(u64::MAX, |error| error.line)
     }
 
     /// The remarks on how the file was read.

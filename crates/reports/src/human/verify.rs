@@ -42,7 +42,7 @@ pub(super) fn write_verified(
         writeln!(out, "{}", row(label, text, width))?;
     }
     write!(out, "  read as {}", source.format)?;
-    match &source.fault {
+    match &source.error {
         Some(error) => writeln!(out, ", but only up to the error in line {}", error.line)?,
         None => writeln!(out)?,
     }
@@ -68,7 +68,7 @@ fn write_verification(
             let error = verification
                 .source
                 .as_ref()
-                .and_then(|source| source.fault.as_ref());
+                .and_then(|source| source.error.as_ref());
             let scope = match error {
                 Some(error) if checked.outcome() == Outcome::Valid => {
                     format!(" only before line {}, which has an error", error.line)

@@ -169,7 +169,7 @@ fn verify_report(verification: &Verification) -> objects::VerifyReport {
     let import = verification.source.as_ref().map(|source| objects::Import {
         format: source.format.name(),
         notes: source.remarks.iter().map(note).collect(),
-        fault: source.fault.as_ref().map(|error| objects::InputError {
+        fault: source.error.as_ref().map(|error| objects::InputError {
             line: error.line,
             problem: error.problem.clone(),
             remedy: error.remedy,

@@ -175,7 +175,7 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
     let error = verification
         .source
         .as_ref()
-        .and_then(|source| source.fault.as_ref());
+        .and_then(|source| source.error.as_ref());
     let (faults, remarks): (Vec<_>, Vec<_>) = verification
         .source
         .iter()

@@ -17,7 +17,7 @@ use super::{
     records, verbatim,
     words::Word,
 };
-use crate::import::{Fault, ImportError};
+use crate::import::{ImportError, LineError};
 
 /// The most names of unknown fields that are kept.
 pub(crate) const MAX_UNKNOWN_FIELDS: usize = 20;
@@ -99,7 +99,7 @@ pub(crate) struct Batch {
     /// Whether each object or row is a whole operation.
     pub(crate) of_records: bool,
     pub(crate) layout: Arc<Layout>,
-    /// Events and what is wrong in their place. A [`Fault`] leaves the events before it valid.
+    /// Events and what is wrong in their place. A [`LineError`] leaves the events before it valid.
     pub(crate) events: Vec<Result<RecordedEvent, ImportError>>,
     pub(crate) extras: Extras,
     /// How many bytes were scanned, and the line on which the rest begins.
@@ -150,10 +150,10 @@ impl Batch {
                 (_, true) => CompletionSource::JepsenEvent,
                 _ => CompletionSource::Event,
             };
-            if let Err(fault) =
+            if let Err(error) =
                 verbatim::events(line, fields, source, |event| self.events.push(Ok(event)))
             {
-                self.fault(fault);
+                self.push_error(error);
             }
             return self.note_questions(fields);
         } else if self.of_records {
@@ -259,8 +259,8 @@ impl Batch {
         };
     }
 
-    pub(crate) fn fault(&mut self, fault: Fault) {
-        self.events.push(Err(fault.into()));
+    pub(crate) fn push_error(&mut self, error: LineError) {
+        self.events.push(Err(error.into()));
     }
 
     /// Marks the text up to `end` as scanned.

@@ -18,7 +18,7 @@ use super::{
     spelling::Key,
     words::Word,
 };
-use crate::import::{Fault, ImportError};
+use crate::import::{ImportError, LineError};
 
 pub(crate) use super::outcome::EventKind;
 
@@ -211,18 +211,18 @@ pub(crate) struct RecordedEvent {
 
 const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (--outcome declares another), or the function, the start and the end of a whole operation";
 
-/// The fault of an event that does not have the form of one.
-pub(crate) fn malformed(line: u64, problem: impl Into<String>) -> Fault {
-    Fault {
+/// The error of an event that does not have the form of one.
+pub(crate) fn malformed(line: u64, problem: impl Into<String>) -> LineError {
+    LineError {
         line,
         problem: problem.into(),
         remedy: "an event has a type, a client (or process), a function f and a value: see docs/reference/foreign-formats.md",
     }
 }
 
-/// The fault of a line that is not UTF-8. In an older encoding, all letters beyond ASCII would look the same.
-pub(crate) fn not_utf8(line: u64) -> Fault {
-    Fault {
+/// The error of a line that is not UTF-8. In an older encoding, all letters beyond ASCII would look the same.
+pub(crate) fn not_utf8(line: u64) -> LineError {
+    LineError {
         line,
         problem: "expected UTF-8, found a character of another encoding".to_owned(),
         remedy: "convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8",
@@ -243,7 +243,7 @@ impl RecordedEvent {
     ///
     /// # Errors
     ///
-    /// A [`Fault`] when a field is missing or has the wrong form, and another error when no object has its function.
+    /// A [`LineError`] when a field is missing or has the wrong form, and another error when no object has its function.
     pub(crate) fn of(line: u64, fields: &mut Fields, is_edn: bool) -> Result<Self, ImportError> {
         let wrong = |problem: &str| malformed(line, problem);
         let kind = fields.get(Column::Type).and_then(EventKind::of_event);

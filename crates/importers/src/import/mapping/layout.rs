@@ -29,7 +29,7 @@ use super::{
     roles::{FieldRole, Meaning, Role, find, names_field},
 };
 use crate::import::{
-    Fault,
+    LineError,
     objects::replaced::{Replacing, omission},
 };
 
@@ -519,7 +519,7 @@ impl Layout {
     }
 
     /// Refuses declarations that do not fit the file.
-    pub(crate) fn check_declared(&self) -> Result<(), Fault> {
+    pub(crate) fn check_declared(&self) -> Result<(), LineError> {
         let declared = self.declared.iter();
         let seen = || {
             declared

@@ -146,8 +146,8 @@ impl Sink<'_> {
         let before = self.batch.events.len();
         json::scan_line(&mut self.batch, text.as_bytes(), &mut self.fields);
         match self.batch.events.get(before) {
-            Some(Err(ImportError::Fault(fault))) => {
-                Err(format!("{}; {}", fault.problem, fault.remedy))
+            Some(Err(ImportError::Line(error))) => {
+                Err(format!("{}; {}", error.problem, error.remedy))
             }
             Some(Ok(event)) if event.kind == EventKind::Invoke && event.function.is_none() => {
                 Err("expected a function `f`, found none".to_owned())

@@ -11,7 +11,7 @@ use super::{
     outcome::{self, EventKind},
     roles::{FieldRole, Role},
 };
-use crate::import::Fault;
+use crate::import::LineError;
 use sibcheck_base::outside::Outside;
 
 /// What events have shown about the declarations.
@@ -45,9 +45,9 @@ impl Misfits {
     pub(crate) fn check<'d>(
         &self,
         mut unseen: impl Iterator<Item = &'d FieldRole>,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), LineError> {
         let refuse = |problem: String, remedy| {
-            Err(Fault {
+            Err(LineError {
                 line: 1,
                 problem,
                 remedy,

@@ -29,7 +29,7 @@ use super::{
     spelling::Key,
 };
 use crate::import::{
-    Fault, ImportError, Remark,
+    ImportError, LineError, Remark,
     pairing::{Operations, RecordedOperation},
 };
 use sibcheck_base::outside::Outside;
@@ -107,7 +107,7 @@ pub(crate) fn events(
     line: u64,
     fields: &mut Fields,
 ) -> Result<impl Iterator<Item = RecordedEvent> + use<>, ImportError> {
-    let fault = |problem: String| Fault {
+    let line_error = |problem: String| LineError {
         line,
         problem,
         remedy: REMEDY,
@@ -127,10 +127,10 @@ pub(crate) fn events(
     let mut invocation =
         RecordedEvent::common(line, EventKind::Invoke, client.unwrap_or_default(), fields)?;
     let missing = || {
-        fault("expected what the operation did, such as read or write (--field function=PATH names its field; if functions are numbers, add options such as --function get=0)".to_owned())
+        line_error("expected what the operation did, such as read or write (--field function=PATH names its field; if functions are numbers, add options such as --function get=0)".to_owned())
     };
     let function = invocation.function.ok_or_else(missing)?;
-    let (start, end) = span(fields).map_err(fault)?;
+    let (start, end) = span(fields).map_err(line_error)?;
     let mut completion = invocation.clone();
     // The context of a write is the one that it has sent.
     if function != Function::Read
@@ -145,7 +145,7 @@ pub(crate) fn events(
     let output = fields.get(Column::Output);
     completion.time = end;
     completion.kind = EventKind::Ok;
-    let mut ending = ending(fields, end).map_err(fault)?;
+    let mut ending = ending(fields, end).map_err(line_error)?;
     if ending == Ending::Succeeded
         && function == Function::CompareAndSet
         && output == Some(Raw("false"))

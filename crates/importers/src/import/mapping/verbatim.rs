@@ -21,7 +21,7 @@ use super::{
     spelling::Key,
 };
 use crate::import::{
-    Fault,
+    LineError,
     pairing::{self, BadEvent, Operations},
 };
 
@@ -142,7 +142,7 @@ pub(crate) fn events(
     fields: &Fields,
     source: CompletionSource,
     mut push: impl FnMut(RecordedEvent),
-) -> Result<(), Fault> {
+) -> Result<(), LineError> {
     let is_record = source == CompletionSource::Record;
     let [mut function, mut key, mut value, mut output] =
         [Column::Function, Column::Key, Column::Value, Column::Output]
@@ -176,13 +176,13 @@ pub(crate) fn events(
         key,
     };
     let (kind, end, mut ending) = if is_record {
-        let fault = |problem| Fault {
+        let line_error = |problem| LineError {
             line,
             problem,
             remedy: records::REMEDY,
         };
-        let (start, end) = records::span(fields).map_err(fault)?;
-        let ending = records::ending(fields, end).map_err(fault)?;
+        let (start, end) = records::span(fields).map_err(line_error)?;
+        let ending = records::ending(fields, end).map_err(line_error)?;
         push(parts.event(line, Some(start), value, input));
         if end.is_none() {
             return Ok(());

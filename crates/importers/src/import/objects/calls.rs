@@ -26,7 +26,7 @@ use super::{
     finals, kafka,
 };
 use crate::import::{
-    Fault, ImportSettings, Remark,
+    ImportSettings, LineError, Remark,
     mapping::event::Function,
     pairing::{self, BadEvent, Operations},
 };
@@ -137,7 +137,7 @@ pub(crate) fn interpret(
     model: Model,
     settings: &ImportSettings<'_>,
     remarks: &mut Vec<Remark>,
-) -> Result<History, Fault> {
+) -> Result<History, LineError> {
     let has_keys = model.is_keyed();
     let are_pairs = has_keys && are_pairs(operations, settings);
     if has_keys {
@@ -203,7 +203,7 @@ pub(crate) fn interpret(
 }
 
 /// Checks that all operations have a key if any has. What was refused changed nothing, whatever it was about.
-fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
+fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), LineError> {
     let lacks_key = |each: &&pairing::RecordedOperation| {
         let is_request = !matches!(
             each.function,
@@ -217,7 +217,7 @@ fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
     let Some(operation) = is_keyed.then(|| all.list.iter().find(lacks_key)).flatten() else {
         return Ok(());
     };
-    Err(Fault {
+    Err(LineError {
         line: all.line(operation.invoked),
         problem: if are_pairs {
             "expected pairs of a key and a value in this operation, since a read asked for such a pair"

@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 
 use super::{initial, keys};
 use crate::import::{
-    Fault, ImportError, ImportSettings, Remark,
+    ImportError, ImportSettings, LineError, Remark,
     mapping::{
         event::Function,
         spelling::{Key, Spellings},
@@ -93,10 +93,10 @@ pub(crate) fn interpret(
         .clone()
         .or_else(|| of_strings.then(|| "".into()));
     // A file that says what its registers hold has registers.
-    if let Some(fault) = built.other_object()
+    if let Some(error) = built.other_object()
         && given.is_none()
     {
-        return Err(fault.into());
+        return Err(error.into());
     }
     let nulls = built.nulls(null, settings.options.null_is_unknown);
     // A history with Maelstrom's errors is of a store whose keys should start absent.
@@ -401,9 +401,9 @@ impl Registers {
 
     /// What is wrong if reads return several values or objects, and only single values were written: then this is
     /// the history of something else.
-    fn other_object(&self) -> Option<Fault> {
+    fn other_object(&self) -> Option<LineError> {
         let (line, found) = self.composite.filter(|_| !self.wrote_composite)?;
-        Some(Fault {
+        Some(LineError {
             line,
             problem: format!(
                 "this read returned {}, and only single values were written, so this is not a register but perhaps a set or a list",

@@ -24,7 +24,7 @@ use sibcheck_checkers::{
 };
 
 use super::{
-    Fault,
+    LineError,
     mapping::{
         event::{EventKind, Function, Marks, RecordedEvent, Text, malformed},
         micro_ops::first_verb,
@@ -151,8 +151,8 @@ pub(crate) struct Operations {
     pub(crate) clients: NameTable,
     /// The keys and nodes, as JSON.
     pub(crate) labels: NameTable,
-    /// The first fault. Later events are left out.
-    pub(crate) fault: Option<Fault>,
+    /// The first error. Later events are left out.
+    pub(crate) error: Option<LineError>,
     /// The number of operations that had no response when their client invoked the next one.
     pub(crate) abandoned: u64,
     /// Whether the file has a record for each operation, so that its order says nothing.
@@ -174,7 +174,7 @@ pub(crate) struct Operations {
     /// The time of each event, as long as all have one.
     times: Vec<Moment>,
     /// The first event that is earlier than the previous one of its client.
-    pub(crate) backwards: Option<Fault>,
+    pub(crate) backwards: Option<LineError>,
     /// The rank of each event's time, from 1; empty if the order of the file counts.
     ranks: Vec<u32>,
 }
@@ -188,9 +188,9 @@ impl Operations {
         }
     }
 
-    /// Adds the next event, unless there was a fault.
+    /// Adds the next event, unless there was an error.
     pub(crate) fn push(&mut self, event: RecordedEvent) {
-        if self.fault.is_some() {
+        if self.error.is_some() {
             return;
         }
         let client = self.clients.number(event.client.as_str());
@@ -229,7 +229,7 @@ impl Operations {
         let Some(time) = event.time.filter(|_| self.times.len() == position as usize) else {
             (self.times, self.backwards) = (Vec::new(), None);
             if self.are_records || !self.files.is_empty() {
-                self.fault = Some(Fault { line: event.line, problem: "expected a time in every event, since records and joined files are ordered by time".to_owned(), remedy: "record the time, or name its field with --map" });
+                self.error = Some(LineError { line: event.line, problem: "expected a time in every event, since records and joined files are ordered by time".to_owned(), remedy: "record the time, or name its field with --map" });
             }
             return;
         };
@@ -239,7 +239,7 @@ impl Operations {
         {
             let client = &event.client;
             let before = self.lines[last as usize];
-            self.backwards.get_or_insert_with(|| Fault {
+            self.backwards.get_or_insert_with(|| LineError {
                 line: event.line,
                 problem: format!(
                     "expected times that do not run backwards within a client, but this event of {client} is earlier than that in line {before}"
@@ -251,7 +251,7 @@ impl Operations {
 
     fn invoke(&mut self, event: RecordedEvent, client: u32, position: Position) {
         let Some(function) = event.function else {
-            self.fault = Some(malformed(
+            self.error = Some(malformed(
                 event.line,
                 "expected an operation, found none (--field function=PATH names its field)",
             ));
@@ -435,7 +435,7 @@ impl Operations {
                 "{problem}: it came late, or twice, and others may have too, so no response to {name} is checked"
             );
         }
-        self.fault = Some(Fault {
+        self.error = Some(LineError {
             line: self.line(end),
             problem,
             remedy: bad_event.remedy,
@@ -449,12 +449,12 @@ impl Operations {
     /// # Errors
     ///
     /// When the times of a client run backwards.
-    pub(crate) fn sort(&mut self, is_live: bool) -> Result<bool, Fault> {
+    pub(crate) fn sort(&mut self, is_live: bool) -> Result<bool, LineError> {
         let times = std::mem::take(&mut self.times);
         let is_in_order = !self.are_records && self.files.is_empty();
         match self.backwards.take() {
             Some(_) if is_live => return Ok(false),
-            Some(fault) => return Err(fault),
+            Some(error) => return Err(error),
             None if times.len() < self.lines.len() || times.is_sorted() && is_in_order => {
                 return Ok(false);
             }
@@ -480,7 +480,7 @@ impl Operations {
     }
 
     /// Gives all operations to an interpreter, in the order of time. If it rejects events, the first of them in the file
-    /// becomes the fault, and a new interpreter gets what came before.
+    /// becomes the error, and a new interpreter gets what came before.
     pub(crate) fn interpret<I>(
         &mut self,
         new: impl Fn() -> I,

@@ -89,12 +89,12 @@ impl PairedFile {
 
     /// Ends such a file, and returns its format. A part of a file cannot be joined, since the others go on.
     pub(crate) fn end_file(&mut self) -> Result<Format, ImportError> {
-        let fault = self
+        let error = self
             .operations
-            .fault
+            .error
             .take()
             .or(self.operations.backwards.take());
-        fault.map_or(Ok(self.detected), |fault| Err(fault.into()))
+        error.map_or(Ok(self.detected), |error| Err(error.into()))
     }
 
     /// Decodes a file, and finds its list of operations by the names that the user has declared.
@@ -152,13 +152,13 @@ impl PairedFile {
         self.extras.add(&batch.extras);
         for event in batch.events {
             match event {
-                // A single operation of another object makes every verdict wrong, also after a fault.
+                // A single operation of another object makes every verdict wrong, also after an error.
                 Ok(event) => {
                     self.functions.add(&event);
                     self.operations.push(event);
                 }
-                Err(ImportError::Fault(fault)) => {
-                    self.operations.fault.get_or_insert(fault);
+                Err(ImportError::Line(error)) => {
+                    self.operations.error.get_or_insert(error);
                 }
                 Err(error) => return Err(error),
             }

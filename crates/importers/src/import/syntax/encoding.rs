@@ -132,7 +132,7 @@ fn spans_lines(text: &[u8]) -> bool {
     begins && blank.copied().any(|byte| byte == b'\n')
 }
 
-/// The same JSON values, each on one line: that on which it began. What follows a fault stays as it is.
+/// The same JSON values, each on one line: that on which it began. What follows an error stays as it is.
 fn on_lines(text: &[u8]) -> Vec<u8> {
     let mut lines = Vec::with_capacity(text.len());
     let mut rest = text;

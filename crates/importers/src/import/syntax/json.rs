@@ -5,7 +5,7 @@ use serde_json::Deserializer;
 use sibcheck_checkers::{numbers::long_integer, raw_json::Raw};
 
 use crate::import::{
-    Fault,
+    LineError,
     mapping::{
         batch::{Batch, Syntax},
         event::{malformed, not_utf8},
@@ -68,16 +68,16 @@ pub(crate) fn between(text: &[u8]) -> usize {
 fn scan_object(batch: &mut Batch, object: &[u8], fields: &mut Fields) {
     let line = batch.line;
     let Ok(object) = str::from_utf8(object) else {
-        return batch.fault(not_utf8(line));
+        return batch.push_error(not_utf8(line));
     };
     if let Err(error) = fields.read_json(object) {
         let line = line + (error.line() as u64).saturating_sub(1);
-        return batch.fault(malformed(line, outside::json_error_message(&error)));
+        return batch.push_error(malformed(line, outside::json_error_message(&error)));
     }
     let in_value = |value: Raw<'_>| long_integer(value.0.as_bytes());
     let long = long_integer(object.as_bytes()).and_then(|_| fields.values().find_map(in_value));
     if let Some((problem, remedy)) = long {
-        batch.fault(Fault {
+        batch.push_error(LineError {
             line,
             problem,
             remedy,

@@ -12,7 +12,7 @@ use sibcheck_checkers::raw_json::{Raw, push_string};
 
 use super::edn::Reader;
 use crate::import::{
-    Fault,
+    LineError,
     mapping::{
         batch::Batch,
         event::{Function, not_utf8},
@@ -109,16 +109,16 @@ pub(crate) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
     }
     let Some(words) = words.filter(|[process, ..]| !process.starts_with(b":")) else {
         if !text.ends_with(b"\n")
-            && let Some(fault) =
+            && let Some(error) =
                 beginning_of_event(text).and_then(|kind| cut_off(line, "", kind, None))
         {
-            return batch.fault(fault);
+            return batch.push_error(error);
         }
         batch.extras.skipped += u64::from(!text.trim_ascii().is_empty());
         return;
     };
     let [Ok(process), Ok(kind), Ok(function), Ok(rest)] = words.map(str::from_utf8) else {
-        return batch.fault(not_utf8(line));
+        return batch.push_error(not_utf8(line));
     };
     fields.clear();
     let mut json = String::with_capacity(rest.len() + 32);
@@ -132,18 +132,18 @@ pub(crate) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
     let has_value = match reader.flaw.take().map_or(has_value, Err) {
         Ok(has_value) => has_value,
         Err(error) => {
-            return batch.fault(Fault {
+            return batch.push_error(LineError {
                 line,
-                ..error.fault(line, rest.as_bytes())
+                ..error.at_line(line, rest.as_bytes())
             });
         }
     };
     let value = has_value.then_some(Raw(&json));
     if !text.ends_with(b"\n")
         && (reader.may_be_cut_off() || rest.is_empty())
-        && let Some(fault) = cut_off(line, kind, function, value)
+        && let Some(error) = cut_off(line, kind, function, value)
     {
-        batch.fault(fault);
+        batch.push_error(error);
         // Its function still tells the object, unless that is what was cut off.
         if !has_value {
             return;
@@ -165,8 +165,8 @@ pub(crate) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
     }
 }
 
-/// The fault of the last line of a log if its last word may have been cut off in a way that matters.
-fn cut_off(line: u64, kind: &str, function: &str, value: Option<Raw<'_>>) -> Option<Fault> {
+/// The error of the last line of a log if its last word may have been cut off in a way that matters.
+fn cut_off(line: u64, kind: &str, function: &str, value: Option<Raw<'_>>) -> Option<LineError> {
     let what = match (value, Function::named(function)) {
         (None, None) => function,
         (Some(Raw("null" | "true" | "false")), _) => return None,
@@ -178,7 +178,7 @@ fn cut_off(line: u64, kind: &str, function: &str, value: Option<Raw<'_>>) -> Opt
         }
         _ => return None,
     };
-    Some(Fault {
+    Some(LineError {
         line,
         problem: format!(
             "expected a line feed after the last line: {} may be the beginning of something longer",

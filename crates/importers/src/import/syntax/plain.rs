@@ -99,7 +99,7 @@ pub(crate) fn header(object: &str) -> Option<Result<HeaderLine, String>> {
 pub fn write_registers(history: &History, mut writer: impl Write) -> io::Result<()> {
     history
         .validate()
-        .map_err(|fault| io::Error::new(io::ErrorKind::InvalidInput, fault.to_string()))?;
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error.to_string()))?;
     let header = HeaderLine {
         sibcheck_events: VERSION,
         object: Some(Object::Register),

@@ -15,7 +15,7 @@ use sibcheck_checkers::{
     transactions::{Builder, History, Transaction},
 };
 
-use crate::import::{Fault, ImportError, mapping::event::not_utf8};
+use crate::import::{ImportError, LineError, mapping::event::not_utf8};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Syntax {
@@ -100,7 +100,7 @@ impl Syntax {
         }
     }
 
-    /// Reads a whole file. A part of one would have reads without their writers, so any fault refuses it.
+    /// Reads a whole file. A part of one would have reads without their writers, so any error refuses it.
     pub(crate) fn read(self, reader: impl BufRead, origin: &str) -> Result<History, ImportError> {
         let (add, remedy): (fn(&mut Sessions, &str) -> Option<()>, _) = match self {
             Self::Plume => (
@@ -129,7 +129,7 @@ impl Syntax {
                     )
                 })?;
                 for (number, line) in lines(text) {
-                    add(&mut sessions, line).ok_or_else(|| Fault {
+                    add(&mut sessions, line).ok_or_else(|| LineError {
                         line: piece.line + number,
                         problem: format!("expected a line of {}", self.name()),
                         remedy,

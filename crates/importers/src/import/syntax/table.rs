@@ -173,7 +173,7 @@ impl Table {
         });
         let notation =
             Notation::of(rows, |cell| self.value(cell).to_string()).ok_or_else(|| {
-                crate::import::Fault {
+                crate::import::LineError {
                     line: self.line,
                     problem:
                         "the order of the times depends on their notation, as in 1.250, 2/3/2024 or 00:01"
@@ -240,7 +240,7 @@ impl Table {
         _: &Arc<Layout>,
         _: impl FnMut(Batch) -> Result<(), ImportError>,
     ) -> Result<(), ImportError> {
-        Err(crate::import::Fault {
+        Err(crate::import::LineError {
             line: self.line,
             problem: "this build reads no tables".to_owned(),
             remedy: "turn on its feature `foreign-formats`",

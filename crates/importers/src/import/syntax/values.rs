@@ -22,7 +22,7 @@ use super::{
     table::{Table, json_of},
 };
 use crate::import::{
-    Fault, Format, ImportError,
+    Format, ImportError, LineError,
     mapping::{columns::Column, event::not_utf8},
 };
 use sibcheck_base::outside;
@@ -110,7 +110,7 @@ impl<'r> ValueReader<'r> {
 
 /// Gives the first value of a text that begins at a line, and the bytes that it spans. `None` if it is not complete. The
 /// flag says that nothing follows the text.
-type Split = fn(&[u8], u64, bool) -> Result<Option<(String, Range<usize>)>, Fault>;
+type Split = fn(&[u8], u64, bool) -> Result<Option<(String, Range<usize>)>, LineError>;
 
 /// A text that is read in chunks.
 pub(crate) struct ChunkReader<'r> {
@@ -186,8 +186,8 @@ fn split_json(
     text: &[u8],
     line: u64,
     is_last: bool,
-) -> Result<Option<(String, Range<usize>)>, Fault> {
-    let fault = |line, problem| Fault {
+) -> Result<Option<(String, Range<usize>)>, LineError> {
+    let line_error = |line, problem| LineError {
         line,
         problem,
         remedy: "correct the JSON, or record or copy the file again",
@@ -199,7 +199,7 @@ fn split_json(
     match values.next() {
         Some(Ok(_)) => {}
         Some(Err(error)) if is_last || !error.is_eof() => {
-            return Err(fault(
+            return Err(line_error(
                 line + error.line() as u64 - 1,
                 outside::json_error_message(&error),
             ));
@@ -209,7 +209,7 @@ fn split_json(
     let span = text.len() - text.trim_ascii_start().len()..values.byte_offset();
     let line = line + memchr::memchr_iter(b'\n', &text[..span.start]).count() as u64;
     let json = str::from_utf8(&text[span.clone()]).map_err(|_| not_utf8(line))?;
-    check_depth(json.as_bytes()).map_err(|problem| fault(line, problem))?;
+    check_depth(json.as_bytes()).map_err(|problem| line_error(line, problem))?;
     Ok(Some((json.to_owned(), span)))
 }
 
@@ -250,7 +250,7 @@ fn split_line(
     text: &[u8],
     line: u64,
     is_last: bool,
-) -> Result<Option<(String, Range<usize>)>, Fault> {
+) -> Result<Option<(String, Range<usize>)>, LineError> {
     let mut start = 0;
     for (number, row) in (line..).zip(text.split_inclusive(|byte| *byte == b'\n')) {
         if !row.trim_ascii().is_empty() && (is_last || row.ends_with(b"\n")) {

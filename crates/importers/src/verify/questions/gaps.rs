@@ -21,7 +21,7 @@ pub(super) fn incomplete_file(reading: &Reading<'_>) -> Option<String> {
     let source = reading.verification.source.as_ref()?;
     let is_unordered = source.format == Format::Records || source.remark(Remark::SORTED).is_some();
     let why = "the lines after the error may have writes that explain what was read before it; correct the file";
-    (reading.is_violated() && source.fault.is_some() && is_unordered).then(|| why.to_owned())
+    (reading.is_violated() && source.error.is_some() && is_unordered).then(|| why.to_owned())
 }
 
 pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {

@@ -16,7 +16,7 @@ use sibcheck_checkers::{
 };
 
 use crate::import::{
-    Fault, ImportError,
+    ImportError, LineError,
     mapping::{
         batch::Batch,
         columns::{Column, Columns},
@@ -42,9 +42,9 @@ pub(crate) struct Error {
 }
 
 impl Error {
-    /// The fault, if `text` begins at this line.
-    pub(crate) fn fault(self, line: u64, text: &[u8]) -> Fault {
-        Fault {
+    /// The error, if `text` begins at this line.
+    pub(crate) fn at_line(self, line: u64, text: &[u8]) -> LineError {
+        LineError {
             line: line + memchr::memchr_iter(b'\n', &text[..self.at]).count() as u64,
             problem: self.problem,
             remedy: "correct the EDN, or record or copy the file again",
@@ -86,10 +86,10 @@ pub(crate) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
                 remedy: "give the folder, or the history.edn in it".to_owned(),
             }));
         } else if bytes[start] != b'{' {
-            batch.fault(malformed(batch.line, "expected a map"));
+            batch.push_error(malformed(batch.line, "expected a map"));
         } else if let Some(mut flaw) = flaw.filter(|_| !is_nemesis(&fields, true)) {
             flaw.at -= start;
-            batch.fault(flaw.fault(batch.line, &bytes[start..]));
+            batch.push_error(flaw.at_line(batch.line, &bytes[start..]));
         } else {
             if reader.has_set && !is_nemesis(&fields, true) {
                 batch.extras.first_set.get_or_insert(batch.line);
@@ -102,11 +102,11 @@ pub(crate) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
     batch.extras.tuples = reader.tuples;
     match error {
         Some(error) if error.problem != CUT_OFF || is_last && !is_foreign => {
-            batch.fault(error.fault(first_line, bytes));
+            batch.push_error(error.at_line(first_line, bytes));
         }
         _ if is_foreign => {
             batch.advance(bytes, text.len());
-            batch.fault(not_utf8(batch.line));
+            batch.push_error(not_utf8(batch.line));
         }
         None if bytes.ends_with(b"\n") => return batch.advance(bytes, bytes.len()),
         // A form, a tag or a comment goes on in the next piece.
@@ -120,7 +120,7 @@ pub(crate) fn split(
     bytes: &[u8],
     line: u64,
     is_last: bool,
-) -> Result<Option<(String, std::ops::Range<usize>)>, Fault> {
+) -> Result<Option<(String, std::ops::Range<usize>)>, LineError> {
     let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
     // The last character may be cut off.
     let is_foreign = bytes.len() - text.len() > if is_last { 0 } else { 3 };
@@ -133,10 +133,10 @@ pub(crate) fn split(
     let start = reader.peek(0).map(|_| reader.at);
     match start.and_then(|start| Ok(reader.next_form(&mut json)?.then_some(start))) {
         Ok(Some(start)) if is_last || reader.at < text.len() => match reader.flaw {
-            Some(flaw) if !json.contains("\"nemesis\"") => Err(flaw.fault(line, bytes)),
+            Some(flaw) if !json.contains("\"nemesis\"") => Err(flaw.at_line(line, bytes)),
             _ => Ok(Some((json, start..reader.at))),
         },
-        Err(error) if is_last || error.problem != CUT_OFF => Err(error.fault(line, bytes)),
+        Err(error) if is_last || error.problem != CUT_OFF => Err(error.at_line(line, bytes)),
         _ if is_foreign => Err(not_utf8(line + text.matches('\n').count() as u64)),
         _ => Ok(None),
     }

@@ -5,14 +5,14 @@ use serde_json::{Value as Json, json};
 use super::*;
 use crate::import::mapping::batch::Syntax;
 
-fn read(text: &str) -> Result<Json, Fault> {
+fn read(text: &str) -> Result<Json, LineError> {
     let (mut reader, mut out) = (Reader::new(text), String::new());
     let error = reader.next_form(&mut out).err();
     if error.is_none() && !out.is_empty() {
         serde_json::from_str::<serde::de::IgnoredAny>(&out).expect("valid JSON");
     }
     match error.or(reader.flaw) {
-        Some(error) => Err(error.fault(1, text.as_bytes())),
+        Some(error) => Err(error.at_line(1, text.as_bytes())),
         None => Ok(sibcheck_checkers::raw_json::Raw(&out).to_json()),
     }
 }
@@ -55,14 +55,18 @@ fn every_notation_becomes_a_value() {
 }
 
 #[test]
-fn faults_name_their_line() {
-    let fault = |text: &str| read(text).unwrap_err();
-    assert_eq!(fault("\n\n[1\n 2").line, 4);
-    assert!(fault("{:a}").problem.contains("every key"));
-    assert!(fault("\"abc").problem.contains("cut off"));
-    assert!(fault("[7x]").problem.contains("\"7x\""));
+fn errors_name_their_line() {
+    let error_of = |text: &str| read(text).unwrap_err();
+    assert_eq!(error_of("\n\n[1\n 2").line, 4);
+    assert!(error_of("{:a}").problem.contains("every key"));
+    assert!(error_of("\"abc").problem.contains("cut off"));
+    assert!(error_of("[7x]").problem.contains("\"7x\""));
     for opening in ["[", "#_", "#a "] {
-        assert!(fault(&opening.repeat(100_000)).problem.contains("nested"));
+        assert!(
+            error_of(&opening.repeat(100_000))
+                .problem
+                .contains("nested")
+        );
     }
 }
 
@@ -138,7 +142,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_gives_json_or_a_fault(text in "[\\[\\](){}#_:;,\"\\\\0-9a-zNM<>é \n+/.-]{0,24}") {
+    fn any_text_gives_json_or_an_error(text in "[\\[\\](){}#_:;,\"\\\\0-9a-zNM<>é \n+/.-]{0,24}") {
         let _ = read(&text);
         scanned(text.as_bytes(), true);
     }
