@@ -9,7 +9,7 @@ use clap::builder::PossibleValuesParser;
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::Outcome;
 use sibcheck_demo::{
-    Answer, COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong,
+    COMMANDS, CommandOutput, DemoSession, MAX_NODES, Play, Playable, SteppedCluster, Usage, Wrong,
     play_script, raft,
     transactions::{self, Console, SCENES},
 };
@@ -69,7 +69,7 @@ pub(super) struct Arguments {
     scene: Option<String>,
 
     /// Nodes of the cluster: n1, n2 and so on
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST_NODES)))]
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES)))]
     nodes: u32,
 
     /// The store: dynamo, dynamo:N-R-W with -sloppy, -background, -blocking or -swim appended, raft, raft:log,
@@ -156,7 +156,7 @@ fn show<N: Playable>(
     script: ScriptPlayer<N>,
 ) -> Result<Exit, Failure> {
     if arguments.interactive {
-        return run_session(Session::new(play));
+        return run_session(DemoSession::new(play));
     }
     let (text, outcome) = script(play, output::width()).map_err(|error| usage(&error))?;
     output::print(&text)?;
@@ -164,7 +164,7 @@ fn show<N: Playable>(
 }
 
 /// Answers commands until the input ends or `quit`.
-fn run_session<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
+fn run_session<N: Playable>(mut session: DemoSession<N>) -> Result<Exit, Failure> {
     let store = session.play().store();
     let nodes = session.play().nodes();
     let has_transactions = store.has_registers();
@@ -231,7 +231,7 @@ impl Prompt {
     }
 
     /// Shows an answer or an error. Returns whether the session ends.
-    fn show(&mut self, answer: Result<Answer, String>) -> Result<bool, Failure> {
+    fn show(&mut self, answer: Result<CommandOutput, String>) -> Result<bool, Failure> {
         match answer {
             Ok(answer) => {
                 output::print(&answer.text)?;

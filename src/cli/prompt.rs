@@ -189,12 +189,12 @@ impl Helper for Completions {}
 #[cfg(test)]
 mod tests {
     use super::*;
-    use sibcheck_demo::{Play, Session};
+    use sibcheck_demo::{DemoSession, Play};
 
     #[test]
     fn commands_nodes_keys_and_clients_complete_a_line() {
         let play = Play::new("dynamo".parse().unwrap(), 3, 1).unwrap();
-        let mut session = Session::new(play);
+        let mut session = DemoSession::new(play);
         for line in ["put cart x as carol", "put 'a b' x", "put \u{1b}c x"] {
             session.answer(line, 80).unwrap();
         }

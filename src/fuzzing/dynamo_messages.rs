@@ -14,7 +14,10 @@ use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     Change, Effect, EffectsOf, Key, MaybeTombstone, RequestId, Setting, SiblingAnswer,
     SiblingRequest, Store, StoreNode,
-    dynamo::{Body, Dots, Dynamo, Life, Message, OpId, Outcome, Part, Place, Record, View, Write},
+    dynamo::{
+        Body, Dots, Dynamo, Incarnation, Message, OpId, Part, Place, Record, View, Write,
+        WriteOutcome,
+    },
 };
 
 /// A value; 0 is a tombstone.
@@ -62,8 +65,8 @@ struct NodeHarness {
     dots: BTreeSet<(Key, Dot)>,
 }
 
-fn incarnation(bytes: &mut Unstructured<'_>) -> Result<Life> {
-    Ok(Life {
+fn incarnation(bytes: &mut Unstructured<'_>) -> Result<Incarnation> {
+    Ok(Incarnation {
         disk: bytes.int_in_range(0..=1)?,
         number: bytes.int_in_range(0..=3)?,
     })
@@ -399,14 +402,14 @@ fn body(bytes: &mut Unstructured<'_>) -> Result<Body<ByteValue>> {
     })
 }
 
-fn outcome(bytes: &mut Unstructured<'_>) -> Result<Outcome> {
+fn outcome(bytes: &mut Unstructured<'_>) -> Result<WriteOutcome> {
     Ok(match bytes.int_in_range(0..=2u8)? {
-        0 => Outcome::Unknown,
-        1 => Outcome::Refused("why not".to_owned()),
+        0 => WriteOutcome::Unknown,
+        1 => WriteOutcome::Refused("why not".to_owned()),
         _ => {
             let dot = Dot::new("n2".into(), bytes.int_in_range(1..=9)?).expect("it counts");
             let stamp = DottedVersionVector::new(dot, VectorClock::new());
-            Outcome::Written(stamp.expect("nothing is covered"))
+            WriteOutcome::Written(stamp.expect("nothing is covered"))
         }
     })
 }

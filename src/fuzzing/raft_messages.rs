@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     Change, Effect, EffectsOf, RegisterAct, RequestId, Setting, StoreNode,
-    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
+    regions::{ClientRequest, Envelope, GroupPlace, GroupRecord, RegionNode},
 };
 
 const NODES: u8 = 3;
@@ -82,7 +82,7 @@ impl RegionCluster {
                 let request = serde_json::from_value(json!({"key": "k", "act": act}))
                     .expect("it is a request");
                 self.act(node, |node, effects| {
-                    node.request(id, Request::Register(request), &mut || 0, effects);
+                    node.request(id, ClientRequest::Register(request), &mut || 0, effects);
                 });
             }
             _ if self.in_flight.is_empty() => self.fire_timers(),

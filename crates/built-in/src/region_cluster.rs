@@ -9,8 +9,8 @@ use sibcheck_simulator::{
     simulation::{Disk, Nanos},
 };
 use sibcheck_stores::{
-    EffectsOf, Outgoing, RequestId, Setting, Storage, Store, StoreNode, carry_out,
-    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request, Response},
+    EffectsOf, Outgoing, RequestId, Setting, Storage, Store, StoreNode, apply_effects,
+    regions::{ClientRequest, Envelope, GroupPlace, GroupRecord, RegionNode, Response},
 };
 
 const LATENCY: Nanos = Nanos::from_millis(1);
@@ -124,7 +124,7 @@ impl RegionCluster {
         };
         let mut effects = Vec::new();
         act(node, &mut effects);
-        let Ok(()) = carry_out::<RegionNode, _>(
+        let Ok(()) = apply_effects::<RegionNode, _>(
             &mut effects,
             &mut self.disks[at as usize],
             &mut |outgoing| {
@@ -181,7 +181,7 @@ impl RegionCluster {
     }
 
     /// Hands a request to a node.
-    pub fn send(&mut self, node: u32, request: Request) -> RequestId {
+    pub fn send(&mut self, node: u32, request: ClientRequest) -> RequestId {
         self.last += 1;
         let (id, now) = (self.last, self.now.0);
         self.act(node, |node, effects| {
@@ -201,7 +201,7 @@ impl RegionCluster {
     }
 
     /// Hands a request to a node, and waits for the response.
-    pub fn call(&mut self, node: u32, request: Request) -> Option<Response> {
+    pub fn call(&mut self, node: u32, request: ClientRequest) -> Option<Response> {
         let id = self.send(node, request);
         self.run_until(|cluster| cluster.has_response(id));
         self.take_response(id)

@@ -22,8 +22,8 @@ mod session;
 pub mod transactions;
 mod words;
 
-pub use cluster::{MOST_NODES, ObjectOf, OperationOf, RequestResult, Steppable, SteppedCluster};
+pub use cluster::{MAX_NODES, ObjectOf, OperationOf, RequestResult, Steppable, SteppedCluster};
 pub use dynamo::{COMMANDS, Command, Play, SiblingOperation, What, play_script};
 pub use line::{NoCommand, Usage};
 pub use refusal::Refusal;
-pub use session::{Answer, Playable, Session, Wrong};
+pub use session::{CommandOutput, DemoSession, Playable, Wrong};

@@ -9,14 +9,14 @@ use sibcheck_reports::words::wrapped;
 
 use super::{
     cluster::SteppedCluster,
-    session::{Playable, Session, Wrong},
+    session::{DemoSession, Playable, Wrong},
 };
 
 const BOLD: Style = Style::new().bold();
 
 /// Runs commands and collects the text of the play.
 pub(super) struct Narrator<N: Playable> {
-    pub(super) session: Session<N>,
+    pub(super) session: DemoSession<N>,
     /// The subcommand that starts the same demo interactively.
     interactive: String,
     width: usize,
@@ -30,7 +30,7 @@ impl<N: Playable> Narrator<N> {
     pub(super) fn new(play: SteppedCluster<N>, interactive: &str, width: usize) -> Self {
         let store = play.store();
         let mut narrator = Self {
-            session: Session::new(play),
+            session: DemoSession::new(play),
             interactive: interactive.to_owned(),
             width,
             text: String::new(),

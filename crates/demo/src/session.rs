@@ -48,18 +48,18 @@ pub trait Playable: Steppable {
         client: &mut String,
         command: Self::Command,
         width: usize,
-    ) -> Result<Answer, Wrong>;
+    ) -> Result<CommandOutput, Wrong>;
 }
 
 /// A cluster and its current client.
-pub struct Session<N: Playable = Dynamo<TaggedValue>> {
+pub struct DemoSession<N: Playable = Dynamo<TaggedValue>> {
     play: SteppedCluster<N>,
     client: String,
 }
 
 /// The result of a command.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Answer {
+pub struct CommandOutput {
     /// The answer in words, wrapped.
     pub text: String,
     /// The verdict, if the command asked for one.
@@ -68,7 +68,7 @@ pub struct Answer {
     pub ends: bool,
 }
 
-impl Answer {
+impl CommandOutput {
     /// The answer to `quit`.
     pub(super) fn end() -> Self {
         Self {
@@ -78,7 +78,7 @@ impl Answer {
     }
 }
 
-impl From<String> for Answer {
+impl From<String> for CommandOutput {
     fn from(text: String) -> Self {
         Self {
             text,
@@ -106,7 +106,7 @@ pub enum Wrong {
     },
 }
 
-impl<N: Playable> Session<N> {
+impl<N: Playable> DemoSession<N> {
     /// Starts a session on a cluster.
     pub fn new(play: SteppedCluster<N>) -> Self {
         Self {
@@ -130,9 +130,9 @@ impl<N: Playable> Session<N> {
     /// # Errors
     ///
     /// When the line is not a valid command, or it cannot be done. Then nothing has changed.
-    pub fn answer(&mut self, line: &str, width: usize) -> Result<Answer, Wrong> {
+    pub fn answer(&mut self, line: &str, width: usize) -> Result<CommandOutput, Wrong> {
         let Some(command) = N::read(line, self.play.nodes())? else {
-            return Ok(Answer::default());
+            return Ok(CommandOutput::default());
         };
         let before = self.play.mechanisms();
         let mut answer = N::execute(&mut self.play, &mut self.client, command, width)?;
@@ -177,7 +177,7 @@ pub(super) fn step<N: Steppable>(play: &mut SteppedCluster<N>, ms: u64) -> Resul
 pub(super) fn check<N: Steppable>(
     play: &SteppedCluster<N>,
     width: usize,
-) -> Result<Answer, Refusal> {
+) -> Result<CommandOutput, Refusal> {
     let run = play.check()?;
     let outcome = run.history.outcome();
     let report = sibcheck_reports::verdict(&*run.history, width - 2);
@@ -192,7 +192,7 @@ pub(super) fn check<N: Steppable>(
         let command = format!("  sibcheck check --store {}\n", play.store());
         text += &command;
     }
-    Ok(Answer {
+    Ok(CommandOutput {
         text,
         outcome: Some(outcome),
         ends: false,

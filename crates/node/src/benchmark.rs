@@ -134,13 +134,14 @@ mod tests {
     use super::*;
     use sibcheck_stores::{
         RegisterAct, RegisterAnswer, RegisterRequest,
-        regions::{RegionNode, Request, Response},
+        regions::{ClientRequest, RegionNode, Response},
     };
 
     #[test]
     fn requests_are_made_one_after_the_other_and_measured_by_their_way() {
-        let read =
-            |key: &str| Request::Register(RegisterRequest::new(key.into(), RegisterAct::Read));
+        let read = |key: &str| {
+            ClientRequest::Register(RegisterRequest::new(key.into(), RegisterAct::Read))
+        };
         let requests = [(Some(0), "a"), (Some(0), "b"), (Some(1), "c"), (None, "z")];
         let done = Response::Register(RegisterAnswer::Done.into());
         let benchmark = Benchmark::<RegionNode> {

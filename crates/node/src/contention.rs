@@ -18,7 +18,7 @@ use sibcheck_simulator::{
     nodes::store_messages,
     protocol::{Envelope, Malformed, object},
 };
-use sibcheck_stores::regions::{RegionNode, Request, Response, Strategy, key_of};
+use sibcheck_stores::regions::{ClientRequest, RegionNode, Response, Strategy, key_of};
 
 use super::benchmark::{Benchmark, Latencies, rounded};
 
@@ -65,7 +65,7 @@ pub(super) fn benchmark(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Ma
     let request = |(way, &(_, strategy))| {
         (
             Some(way),
-            Request::Contend {
+            ClientRequest::Contend {
                 strategy,
                 key: key.clone(),
                 clients,

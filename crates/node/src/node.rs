@@ -12,8 +12,8 @@ use sibcheck_simulator::{
     workloads::Siblings,
 };
 use sibcheck_stores::{
-    Deferred, EffectsOf, Key, Outgoing, OutgoingOf, RequestId, SiblingAnswer, SiblingRequest,
-    Storage, Store, StoreNode, carry_out,
+    EffectsOf, GroupCommitStorage, Key, Outgoing, OutgoingOf, RequestId, SiblingAnswer,
+    SiblingRequest, Storage, Store, StoreNode, apply_effects,
 };
 
 use crate::data_folder::{FolderError, Records};
@@ -65,7 +65,7 @@ pub(super) struct WireNode<K, N: ServedStore<K>> {
     /// Whether the cluster's membership can change.
     members_change: bool,
     configuration: Configuration,
-    storage: Deferred<Option<Records<N::Place, N::Record>>>,
+    storage: GroupCommitStorage<Option<Records<N::Place, N::Record>>>,
     failed: Option<FolderError>,
     names: Vec<Actor>,
     /// The position of this node among them.
@@ -240,7 +240,7 @@ impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
             node,
             members_change: store.members_change(),
             configuration: Configuration::of(store, &names),
-            storage: Deferred::new(records),
+            storage: GroupCommitStorage::new(records),
             failed: None,
             names,
             here,
@@ -351,7 +351,7 @@ impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
 
     /// Carries out effects, goes on with a measurement if one is under way, and returns the outputs.
     fn advance(&mut self, effects: EffectsOf<N>) -> Vec<NodeOutput> {
-        let mut outputs = self.carry_out(effects);
+        let mut outputs = self.apply_effects(effects);
         // A request may be answered at once, so this is a loop.
         while let Some(measurement) = &mut self.measurement {
             self.next += 1;
@@ -359,7 +359,7 @@ impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
                 let mut effects = Vec::new();
                 self.node
                     .request(self.next, request, &mut wall_ns, &mut effects);
-                outputs.extend(self.carry_out(effects));
+                outputs.extend(self.apply_effects(effects));
                 continue;
             }
             if let Some(body) = measurement.report() {
@@ -373,7 +373,7 @@ impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
     }
 
     /// Carries out effects, and returns the outputs among them.
-    fn carry_out(&mut self, mut effects: EffectsOf<N>) -> Vec<NodeOutput> {
+    fn apply_effects(&mut self, mut effects: EffectsOf<N>) -> Vec<NodeOutput> {
         let mut outputs = Vec::new();
         let Self {
             names,
@@ -420,7 +420,7 @@ impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
             }
             Outgoing::SetTimer(after, timer) => outputs.push(NodeOutput::Timer { after, timer }),
         };
-        if let Err(error) = carry_out::<N, _>(&mut effects, &mut self.storage, &mut emit) {
+        if let Err(error) = apply_effects::<N, _>(&mut effects, &mut self.storage, &mut emit) {
             self.failed.get_or_insert(error);
         }
         outputs.extend(self.node.take_notices().into_iter().map(NodeOutput::Notice));

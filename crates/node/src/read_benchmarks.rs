@@ -24,9 +24,9 @@ use sibcheck_stores::{
     Key, RegisterAct, RegisterAnswer, RegisterRequest,
     raft::{
         Reads,
-        freshness::{Answered, Freshness},
+        freshness::{Freshness, ServedResponse},
     },
-    regions::{RegionNode, Request},
+    regions::{ClientRequest, RegionNode},
 };
 
 use super::benchmark::{Benchmark, Latencies};
@@ -46,10 +46,12 @@ fn count(envelope: &Envelope, name: &str, most: u64) -> Result<u64, Malformed> {
     })
 }
 
-fn for_registers(requests: Vec<(Option<usize>, RegisterRequest)>) -> Vec<(Option<usize>, Request)> {
+fn for_registers(
+    requests: Vec<(Option<usize>, RegisterRequest)>,
+) -> Vec<(Option<usize>, ClientRequest)> {
     requests
         .into_iter()
-        .map(|(way, request)| (way, Request::Register(request)))
+        .map(|(way, request)| (way, ClientRequest::Register(request)))
         .collect()
 }
 
@@ -167,7 +169,7 @@ pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<RegionNode>
                 &responses
                     .iter()
                     .cloned()
-                    .map(Answered::from)
+                    .map(ServedResponse::from)
                     .collect::<Vec<_>>(),
             );
             object(json!({
@@ -185,7 +187,7 @@ pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<RegionNode>
 ///
 /// Returns whether they are linearizable, and how many reads were checked. The verdict is `None` if no read was wrong but
 /// one of the two methods had none to check.
-fn check_reads(responses: &[Answered]) -> (Option<bool>, u64) {
+fn check_reads(responses: &[ServedResponse]) -> (Option<bool>, u64) {
     // The register's value is unknown until a write is acknowledged.
     let mut current = None;
     // Writes that timed out. Each may still take effect, once.
@@ -234,7 +236,7 @@ mod tests {
                 Some(false),
             ),
         ] {
-            let responses: Vec<Answered> = responses.into_iter().map(Into::into).collect();
+            let responses: Vec<ServedResponse> = responses.into_iter().map(Into::into).collect();
             assert_eq!(check_reads(&responses).0, verdict, "{responses:?}");
         }
     }

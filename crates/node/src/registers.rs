@@ -79,9 +79,9 @@ use sibcheck_stores::{
     Change, EffectsOf, Key, NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest,
     raft::{
         Reads,
-        freshness::{Answered, Basis, Because, Freshness},
+        freshness::{Basis, Because, Freshness, ServedResponse},
     },
-    regions::{self, RegionNode, Request, Response, key_of as key},
+    regions::{self, ClientRequest, RegionNode, Response, key_of as key},
 };
 
 use super::{
@@ -235,7 +235,7 @@ impl ServedStore<Registers> for RegionNode {
         word: Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<DecodedRequest<Request>, Malformed> {
+    ) -> Result<DecodedRequest<ClientRequest>, Malformed> {
         match word {
             Word::Join => return Ok(DecodedRequest::Change(Change::Join)),
             Word::Leave => return Ok(DecodedRequest::Change(Change::Leave)),
@@ -262,10 +262,12 @@ impl ServedStore<Registers> for RegionNode {
             let parts = transaction(envelope, &field("operations")?)?;
             // The parts name the keys.
             let request = RegisterRequest::new("".into(), RegisterAct::Transaction(parts));
-            return Ok(DecodedRequest::Store(Request::Register(RegisterRequest {
-                numbered: numbered(envelope)?,
-                ..request
-            })));
+            return Ok(DecodedRequest::Store(ClientRequest::Register(
+                RegisterRequest {
+                    numbered: numbered(envelope)?,
+                    ..request
+                },
+            )));
         }
         let key = key(&field("key")?);
         let act = match word {
@@ -282,12 +284,14 @@ impl ServedStore<Registers> for RegionNode {
         } else {
             numbered(envelope)?
         };
-        Ok(DecodedRequest::Store(Request::Register(RegisterRequest {
-            reads: word.reads(),
-            fresh: freshness(word, envelope)?,
-            numbered,
-            ..RegisterRequest::new(key, act)
-        })))
+        Ok(DecodedRequest::Store(ClientRequest::Register(
+            RegisterRequest {
+                reads: word.reads(),
+                fresh: freshness(word, envelope)?,
+                numbered,
+                ..RegisterRequest::new(key, act)
+            },
+        )))
     }
 
     fn tested(
@@ -351,9 +355,9 @@ impl ServedStore<Registers> for RegionNode {
         !matches!(response, Response::Failed(_))
     }
 
-    fn key(request: &Request) -> Key {
+    fn key(request: &ClientRequest) -> Key {
         match request {
-            Request::Register(request) => request.key.clone(),
+            ClientRequest::Register(request) => request.key.clone(),
             _ => Key::default(),
         }
     }
@@ -371,7 +375,7 @@ impl ServedStore<Registers> for RegionNode {
         if let Word::Task(kind) = word {
             return store_messages::encode(kind, response, surroundings.names);
         }
-        let Answered { answer, basis } = response.into();
+        let ServedResponse { answer, basis } = response.into();
         let absent = || {
             error_body(
                 ErrorCode::KeyDoesNotExist,

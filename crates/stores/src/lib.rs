@@ -54,7 +54,7 @@ pub use versioned::VersionedStore;
 pub use {
     dotted::{DotCounter, DottedRules},
     replica::{ReplicaMessage, ReplicaRules},
-    storage::{Deferred, Found, Outgoing, OutgoingOf, Storage, carry_out},
+    storage::{DurableRecords, GroupCommitStorage, Outgoing, OutgoingOf, Storage, apply_effects},
     versioned::{ActorScheme, Advance, ClientWrite, StoreEvent, VersionedRules},
 };
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// A number, and how several of its kind combine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Amount {
-    /// A count. Several of them, from different nodes, lives and runs, are added up.
+    /// A count. Several of them, from different nodes, incarnations and runs, are added up.
     Sum(u64),
     /// A maximum. Several of them combine to the largest.
     Most(u64),

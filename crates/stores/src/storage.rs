@@ -10,7 +10,7 @@ use sibcheck_base::{disk::Disk, time::Nanos};
 use super::{Effect, EffectsOf, RequestId, StoreNode};
 
 /// The durable records and their places, as a node gets them when it starts.
-pub type Found<'a, P, R> = dyn Iterator<Item = (P, R)> + 'a;
+pub type DurableRecords<'a, P, R> = dyn Iterator<Item = (P, R)> + 'a;
 
 /// A node's storage: a map from places to records.
 pub trait Storage<P, R> {
@@ -44,7 +44,10 @@ pub trait Storage<P, R> {
     /// # Errors
     ///
     /// When a record cannot be read. `start` has received the records before it by then.
-    fn recover(&mut self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), Self::Error>;
+    fn recover(
+        &mut self,
+        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
+    ) -> Result<(), Self::Error>;
 }
 
 /// An effect that reaches beyond the node and its storage.
@@ -67,7 +70,7 @@ pub type OutgoingOf<N> = Outgoing<<N as StoreNode>::Answer, <N as StoreNode>::Me
 /// # Errors
 ///
 /// When the storage fails. The effects after the failed one are dropped.
-pub fn carry_out<N: StoreNode, S: Storage<N::Place, N::Record>>(
+pub fn apply_effects<N: StoreNode, S: Storage<N::Place, N::Record>>(
     effects: &mut EffectsOf<N>,
     storage: &mut S,
     out: &mut dyn FnMut(OutgoingOf<N>),
@@ -103,7 +106,10 @@ impl<P: Ord + Clone, R: Clone> Storage<P, R> for Disk<P, R> {
         Ok(())
     }
 
-    fn recover(&mut self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), Infallible> {
+    fn recover(
+        &mut self,
+        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
+    ) -> Result<(), Infallible> {
         start(&mut Self::recover(self).map(|(place, record)| (place.clone(), record.clone())));
         Ok(())
     }
@@ -127,7 +133,10 @@ impl<P, R, S: Storage<P, R>> Storage<P, R> for Option<S> {
         self.as_mut().map_or(Ok(()), Storage::sync)
     }
 
-    fn recover(&mut self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), S::Error> {
+    fn recover(
+        &mut self,
+        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
+    ) -> Result<(), S::Error> {
         if let Some(storage) = self {
             return storage.recover(start);
         }
@@ -136,15 +145,15 @@ impl<P, R, S: Storage<P, R>> Storage<P, R> for Option<S> {
     }
 }
 
-/// A storage that postpones syncs until [`Deferred::settle`], so that several share one (group commit). The
+/// A storage that postpones syncs until [`GroupCommitStorage::settle`], so that several share one (group commit). The
 /// caller must hold back what leaves the node until then.
 #[derive(Debug)]
-pub struct Deferred<S> {
+pub struct GroupCommitStorage<S> {
     storage: S,
     owed: bool,
 }
 
-impl<S> Deferred<S> {
+impl<S> GroupCommitStorage<S> {
     /// Wraps a storage. No sync is postponed yet.
     pub const fn new(storage: S) -> Self {
         Self {
@@ -170,7 +179,7 @@ impl<S> Deferred<S> {
     }
 }
 
-impl<P, R, S: Storage<P, R>> Storage<P, R> for Deferred<S> {
+impl<P, R, S: Storage<P, R>> Storage<P, R> for GroupCommitStorage<S> {
     type Error = S::Error;
 
     fn write(&mut self, place: P, record: R) -> Result<(), S::Error> {
@@ -186,7 +195,10 @@ impl<P, R, S: Storage<P, R>> Storage<P, R> for Deferred<S> {
         Ok(())
     }
 
-    fn recover(&mut self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), S::Error> {
+    fn recover(
+        &mut self,
+        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
+    ) -> Result<(), S::Error> {
         self.storage.recover(start)
     }
 }
@@ -227,7 +239,7 @@ mod tests {
 
         fn recover(
             &mut self,
-            _: &mut dyn FnMut(&mut Found<'_, Place, Record>),
+            _: &mut dyn FnMut(&mut DurableRecords<'_, Place, Record>),
         ) -> Result<(), Self::Error> {
             Ok(())
         }
@@ -249,7 +261,7 @@ mod tests {
         storage: &mut impl Storage<Place, Record, Error = &'static str>,
     ) -> (Vec<u64>, bool) {
         let mut replies = Vec::new();
-        let done = carry_out::<Node, _>(&mut effects(), storage, &mut |out| match out {
+        let done = apply_effects::<Node, _>(&mut effects(), storage, &mut |out| match out {
             Outgoing::Reply(id, _) => replies.push(id),
             Outgoing::SetTimer(after, timer) => assert_eq!((after, timer), (Nanos(5), 3)),
             Outgoing::Send(..) => unreachable!(),
@@ -272,7 +284,7 @@ mod tests {
 
     #[test]
     fn syncs_that_are_put_off_become_one() {
-        let mut storage = Deferred::new(SpyStorage::default());
+        let mut storage = GroupCommitStorage::new(SpyStorage::default());
         assert_eq!(storage.settle(), Ok(()));
         replies(&mut storage);
         replies(&mut storage);

@@ -49,7 +49,7 @@ const PAUSE: Nanos = Nanos::from_millis(1);
 const OPEN: Nanos = Nanos::from_millis(3_600_000);
 
 /// The most nodes of a demo; the output for more would be hard to follow.
-pub const MOST_NODES: u32 = 20;
+pub const MAX_NODES: u32 = 20;
 
 /// What can be wrong with a node for a while.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

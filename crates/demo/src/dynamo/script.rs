@@ -15,7 +15,7 @@ use sibcheck_stores::{
 use crate::{
     narrator::Narrator,
     refusal::Refusal,
-    session::{Session, Wrong},
+    session::{DemoSession, Wrong},
 };
 
 use super::play::Play;
@@ -338,7 +338,7 @@ fn probed(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Result<(
         detector: Detector::Swim,
         ..quorums
     }));
-    let other = Session::new(Play::new(store, cast.nodes, 1)?);
+    let other = DemoSession::new(Play::new(store, cast.nodes, 1)?);
     let session = std::mem::replace(&mut narrator.session, other);
     narrator.scene("A failure that no request shows: probes");
     narrator.say(&format!(

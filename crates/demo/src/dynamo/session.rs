@@ -5,7 +5,7 @@ use sibcheck_stores::dynamo::Dynamo;
 
 use crate::{
     line::{NoCommand, Usage},
-    session::{self, Answer, Playable, Wrong},
+    session::{self, CommandOutput, Playable, Wrong},
     words::{help, line, listed},
 };
 
@@ -34,7 +34,7 @@ impl Playable for Dynamo<TaggedValue> {
         client: &mut String,
         command: Command,
         width: usize,
-    ) -> Result<Answer, Wrong> {
+    ) -> Result<CommandOutput, Wrong> {
         let line = |text: &str| line(text, width);
         let text = match command {
             Command::Request {
@@ -78,7 +78,7 @@ impl Playable for Dynamo<TaggedValue> {
             Command::Check => return Ok(session::check(play, width)?),
             Command::Save(file) => session::save(play, &file)?,
             Command::Help => help(&COMMANDS, REQUESTS, width),
-            Command::Quit => return Ok(Answer::end()),
+            Command::Quit => return Ok(CommandOutput::end()),
         };
         Ok(text.into())
     }

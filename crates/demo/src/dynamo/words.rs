@@ -7,7 +7,7 @@ use sibcheck_checkers::{
     shown,
 };
 use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
-use sibcheck_stores::dynamo::Inspected;
+use sibcheck_stores::dynamo::DynamoInspection;
 
 use crate::{
     cluster::{RequestResult, value_text},
@@ -212,7 +212,7 @@ pub(super) fn siblings(play: &Play, key: &str, width: usize) -> String {
     text
 }
 
-fn has(play: &Play, found: &Inspected<TaggedValue>) -> String {
+fn has(play: &Play, found: &DynamoInspection<TaggedValue>) -> String {
     let value = |value| {
         play.display_value(value)
             .unwrap_or_else(|| "a tombstone".to_owned())

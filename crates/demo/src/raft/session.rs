@@ -4,7 +4,7 @@ use sibcheck_simulator::nodes::SimulatedRegionNode;
 
 use crate::{
     line::{NoCommand, Usage},
-    session::{self, Answer, Playable, Wrong},
+    session::{self, CommandOutput, Playable, Wrong},
     words::{help, line},
 };
 
@@ -36,7 +36,7 @@ impl Playable for SimulatedRegionNode {
         client: &mut String,
         command: Command,
         width: usize,
-    ) -> Result<Answer, Wrong> {
+    ) -> Result<CommandOutput, Wrong> {
         let open = play.open();
         let mut answer = execute(play, client, command, width)?;
         for operation in open {
@@ -51,7 +51,7 @@ fn execute(
     client: &mut String,
     command: Command,
     width: usize,
-) -> Result<Answer, Wrong> {
+) -> Result<CommandOutput, Wrong> {
     let line = |text: &str| line(text, width);
     let text = match command {
         Command::Request {
@@ -83,7 +83,7 @@ fn execute(
         Command::Check => return Ok(session::check(play, width)?),
         Command::Save(file) => session::save(play, &file)?,
         Command::Help => help(&COMMANDS, REQUESTS, width),
-        Command::Quit => return Ok(Answer::end()),
+        Command::Quit => return Ok(CommandOutput::end()),
     };
     Ok(text.into())
 }

@@ -7,8 +7,8 @@ use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::nodes::node_name;
 use sibcheck_stores::{
     RegisterAct,
-    raft::{Inspected, NodeRole, identity, log::Entry, state},
-    regions::Operation,
+    raft::{NodeRole, RaftInspection, identity, log::Entry, state},
+    regions::RoutedOperation,
 };
 
 use crate::{
@@ -63,7 +63,7 @@ pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
 }
 
 /// What a node does in its term.
-fn role(found: &Inspected<Operation>) -> String {
+fn role(found: &RaftInspection<RoutedOperation>) -> String {
     match (found.role, found.leader) {
         (NodeRole::Leader, _) => "leads".to_owned(),
         (NodeRole::Candidate, _) => "candidate".to_owned(),
@@ -104,7 +104,7 @@ impl Mark {
     }
 
     /// What a node has of the entry with this index and term.
-    fn of(found: Option<&Inspected<Operation>>, index: u64, term: u64) -> Self {
+    fn of(found: Option<&RaftInspection<RoutedOperation>>, index: u64, term: u64) -> Self {
         let Some(found) = found else {
             return Self::Down;
         };
@@ -211,7 +211,11 @@ impl Table {
 }
 
 /// What an entry does.
-fn content(found: &Inspected<Operation>, index: u64, entry: &Entry<Operation>) -> String {
+fn content(
+    found: &RaftInspection<RoutedOperation>,
+    index: u64,
+    entry: &Entry<RoutedOperation>,
+) -> String {
     let state::Command::Act {
         request, key, act, ..
     } = &entry.command
@@ -236,12 +240,12 @@ fn content(found: &Inspected<Operation>, index: u64, entry: &Entry<Operation>) -
 
 /// The index of an earlier entry with the same request.
 fn original(
-    found: &Inspected<Operation>,
+    found: &RaftInspection<RoutedOperation>,
     index: u64,
     request: &identity::RequestKey,
 ) -> Option<u64> {
     let mut before = (found.snapshot.index + 1..index).zip(&found.entries);
-    let same = |entry: &Entry<Operation>| matches!(&entry.command, state::Command::Act { request: other, .. } if other == request);
+    let same = |entry: &Entry<RoutedOperation>| matches!(&entry.command, state::Command::Act { request: other, .. } if other == request);
     before
         .find(|(_, entry)| same(entry))
         .map(|(first, _)| first)

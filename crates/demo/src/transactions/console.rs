@@ -10,14 +10,14 @@ use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
 use sibcheck_stores::{
     Key, RequestId, Store, StoreNode,
-    regions::{Decision, Mode, Request, Response, Strategy, Value},
+    regions::{ClientRequest, Decision, Mode, MvccValue, Response, Strategy},
 };
 
 use super::{
     history::{ConsoleHistory, ConsoleMicroOp, ConsoleTransaction},
     words::{COMMANDS, MAX_COUNT, MAX_TIME, describe_version, key, number, refusal, status, value},
 };
-use crate::Answer;
+use crate::CommandOutput;
 
 /// A transaction that has begun.
 #[derive(Debug)]
@@ -67,12 +67,12 @@ impl Console {
     /// # Errors
     ///
     /// When the line is no command, or names something that does not exist.
-    pub fn answer(&mut self, line: &str, width: usize) -> Result<Answer, String> {
+    pub fn answer(&mut self, line: &str, width: usize) -> Result<CommandOutput, String> {
         let words = shell_words::split(line).map_err(|error| error.to_string())?;
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let text = match words[..] {
             [] => String::new(),
-            ["quit"] => return Ok(Answer::end()),
+            ["quit"] => return Ok(CommandOutput::end()),
             ["judge", ref level @ ..] if level.len() < 2 => {
                 let level = level
                     .first()
@@ -80,7 +80,7 @@ impl Console {
                     .transpose()
                     .map_err(|error| format!("{error}"))?;
                 let checked = self.history.check(level)?;
-                return Ok(Answer {
+                return Ok(CommandOutput {
                     text: self.history.left_out(width)
                         + &sibcheck_reports::verdict(&checked, width),
                     outcome: Some(checked.verdict.outcome),
@@ -96,9 +96,9 @@ impl Console {
             .lines()
             .map(|line| wrapped(&Outside(line).to_string(), "  ", "      ", width) + "\n")
             .collect();
-        Ok(Answer {
+        Ok(CommandOutput {
             text,
-            ..Answer::default()
+            ..CommandOutput::default()
         })
     }
 
@@ -127,9 +127,9 @@ impl Console {
             ["write", name, word, "at", timestamp] => {
                 let timestamp = number(timestamp, MAX_TIME)?;
                 self.history.unchecked.insert(name.to_owned());
-                match self.call(Request::PutAt {
+                match self.call(ClientRequest::PutAt {
                     key: key(name),
-                    value: Value::Present(value(word)),
+                    value: MvccValue::Present(value(word)),
                     timestamp,
                 })? {
                     Some(Response::Version(version)) => {
@@ -138,7 +138,7 @@ impl Console {
                     other => refusal(other),
                 }
             }
-            ["read", name, "at", timestamp] => match self.call(Request::GetAt {
+            ["read", name, "at", timestamp] => match self.call(ClientRequest::GetAt {
                 key: key(name),
                 timestamp: number(timestamp, MAX_TIME)?,
             })? {
@@ -247,7 +247,7 @@ impl Console {
             let node = u32::try_from(self.backlog.len()).unwrap_or(0) % self.cluster.size();
             let id = self.cluster.send(
                 node,
-                Request::InRegion {
+                ClientRequest::InRegion {
                     key: key(&write.key),
                     value: write.value.clone(),
                     numbered: None,
@@ -261,7 +261,7 @@ impl Console {
     }
 
     /// Sends a request, and waits for its response while the background writes go on.
-    fn call(&mut self, request: Request) -> Result<Option<Response>, String> {
+    fn call(&mut self, request: ClientRequest) -> Result<Option<Response>, String> {
         let id = self.cluster.send(self.coordinator()?, request);
         while !self.backlog.is_empty() && !self.cluster.has_response(id) {
             self.tick();
@@ -314,7 +314,7 @@ impl Console {
             ));
         }
         let recorded = self.record(name, Vec::new());
-        Ok(match self.call(Request::Begin(mode))? {
+        Ok(match self.call(ClientRequest::Begin(mode))? {
             Some(Response::Begun(start)) => {
                 self.open.insert(
                     name.to_owned(),
@@ -343,7 +343,7 @@ impl Console {
                 own.value.clone().unwrap_or_default()
             ));
         }
-        let request = Request::Read {
+        let request = ClientRequest::Read {
             transaction: open.start,
             key: key(word),
         };
@@ -371,7 +371,9 @@ impl Console {
             .map(|step| {
                 (
                     key(&step.key),
-                    step.value.clone().map_or(Value::Absent, Value::Present),
+                    step.value
+                        .clone()
+                        .map_or(MvccValue::Absent, MvccValue::Present),
                 )
             })
             .collect();
@@ -386,7 +388,7 @@ impl Console {
         let all_locked = locks(&self.cluster) + written.len();
         let id = self.cluster.send(
             node,
-            Request::Commit {
+            ClientRequest::Commit {
                 transaction,
                 reads,
                 writes,
@@ -430,7 +432,7 @@ impl Console {
         };
         let mut recorded = self.record("client", Vec::new());
         let before = resolved(self);
-        let response = self.call(Request::InRegion {
+        let response = self.call(ClientRequest::InRegion {
             key: key(word),
             value: written.clone(),
             numbered: None,
@@ -471,14 +473,14 @@ impl Console {
     }
 
     fn collect(&mut self, safe_point: u64) -> Result<String, String> {
-        Ok(match self.call(Request::Collect { safe_point })? {
+        Ok(match self.call(ClientRequest::Collect { safe_point })? {
             Some(Response::Collected(safe_point)) => format!("the safe point is {safe_point}"),
             other => refusal(other),
         })
     }
 
     fn split(&mut self, word: &str) -> Result<String, String> {
-        let region = match self.call(Request::InRegion {
+        let region = match self.call(ClientRequest::InRegion {
             key: key(word),
             value: None,
             numbered: None,
@@ -487,7 +489,7 @@ impl Console {
             other => return Ok(refusal(other)),
         };
         Ok(
-            match self.call(Request::Split {
+            match self.call(ClientRequest::Split {
                 region,
                 key: key(word),
             })? {
@@ -498,7 +500,7 @@ impl Console {
     }
 
     fn regions(&mut self) -> Result<String, String> {
-        let regions = match self.call(Request::Regions)? {
+        let regions = match self.call(ClientRequest::Regions)? {
             Some(Response::Regions(regions)) => regions,
             other => return Ok(refusal(other)),
         };
@@ -519,7 +521,7 @@ impl Console {
         for (name, strategy) in Strategy::NAMED {
             let began = self.cluster.now();
             lines.push(
-                match self.call(Request::Contend {
+                match self.call(ClientRequest::Contend {
                     strategy,
                     key: key(KEY),
                     clients,

@@ -11,7 +11,7 @@ use redb::{
     TableDefinition,
 };
 use serde::{Serialize, de::DeserializeOwned};
-use sibcheck_stores::{Found, Storage};
+use sibcheck_stores::{DurableRecords, Storage};
 
 use super::{DataFolder, FolderError, FolderErrorKind, RECORDS as FILE, nested, printable};
 
@@ -139,7 +139,10 @@ impl<P, R> Records<P, R> {
 
 impl<P: DeserializeOwned, R: DeserializeOwned> Records<P, R> {
     /// Passes the records to `start`, up to the first that cannot be read.
-    fn read(&self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), FolderErrorKind> {
+    fn read(
+        &self,
+        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
+    ) -> Result<(), FolderErrorKind> {
         let failed = failed_to("read the records");
         let read = |error: redb::StorageError| failed(error.into());
         let transaction = self.database.begin_read().map_err(|e| failed(e.into()))?;
@@ -199,7 +202,10 @@ where
             .map_err(|error| self.in_folder(failed_to("write the records")(error)))
     }
 
-    fn recover(&mut self, start: &mut dyn FnMut(&mut Found<'_, P, R>)) -> Result<(), FolderError> {
+    fn recover(
+        &mut self,
+        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
+    ) -> Result<(), FolderError> {
         self.read(start).map_err(|kind| self.in_folder(kind))
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    Amount, Change, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, carry_out,
+    Amount, Change, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, apply_effects,
 };
 
 use crate::{
@@ -203,7 +203,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             }
         };
         let disk = &mut nodes[node as usize].disk;
-        let Ok(()) = carry_out::<N, _>(&mut self.effects, disk, &mut emit);
+        let Ok(()) = apply_effects::<N, _>(&mut self.effects, disk, &mut emit);
     }
 }
 

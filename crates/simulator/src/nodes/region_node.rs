@@ -5,7 +5,7 @@ use sibcheck_checkers::calls::Model;
 use sibcheck_stores::{
     Change, EffectsOf, Load, RegisterAct, RegisterAnswer, RegisterRequest, RequestId, Setting,
     Store, StoreNode,
-    raft::freshness::{Answered, Freshness},
+    raft::freshness::{Freshness, ServedResponse},
     regions::{self, RegionNode, Response, key_of},
 };
 
@@ -25,7 +25,7 @@ use crate::{
 pub struct SimulatedRegionNode(pub RegionNode);
 
 impl StoreNode for SimulatedRegionNode {
-    type Request = regions::Request;
+    type Request = regions::ClientRequest;
     type Answer = Response;
     type Message = regions::Envelope;
     type Place = regions::GroupPlace;
@@ -101,8 +101,8 @@ impl Serves<Registers> for SimulatedRegionNode {
         registers::Behaviour::default()
     }
 
-    fn asked(request: Request<Registers>) -> regions::Request {
-        regions::Request::Register(RegisterRequest::new(request.key, request.ask))
+    fn asked(request: Request<Registers>) -> regions::ClientRequest {
+        regions::ClientRequest::Register(RegisterRequest::new(request.key, request.ask))
     }
 
     fn behaviour_with_retries(_: u32) -> registers::Behaviour {
@@ -112,8 +112,8 @@ impl Serves<Registers> for SimulatedRegionNode {
         }
     }
 
-    fn retryable_request(request: Request<Registers>) -> regions::Request {
-        regions::Request::Register(numbered_request(request))
+    fn retryable_request(request: Request<Registers>) -> regions::ClientRequest {
+        regions::ClientRequest::Register(numbered_request(request))
     }
 
     fn answered((): &mut (), response: Response) -> registers::Reply {
@@ -134,7 +134,7 @@ impl Serves<Calls> for SimulatedRegionNode {
         Model::Transactions
     }
 
-    fn asked(request: Request<Calls>) -> regions::Request {
+    fn asked(request: Request<Calls>) -> regions::ClientRequest {
         let body = &request.ask.argument;
         let keyed = |operations: &Json| {
             let parts = operations.as_array().into_iter().flatten();
@@ -145,17 +145,23 @@ impl Serves<Calls> for SimulatedRegionNode {
             )
         };
         let (Some(fields), Some(kind)) = (body.as_object(), body["type"].as_str()) else {
-            return regions::Request::Register(RegisterRequest::new(request.key, keyed(body)));
+            return regions::ClientRequest::Register(RegisterRequest::new(
+                request.key,
+                keyed(body),
+            ));
         };
         // Clients send nothing malformed.
         let act = match kind {
             "txn_execute" => keyed(&body["operations"]),
             "write" => RegisterAct::Write(body["value"].clone()),
             "read" | "follower_read" | "ryw_read" => RegisterAct::Read,
-            _ => return store_messages::decode(kind, fields).unwrap_or(regions::Request::Regions),
+            _ => {
+                return store_messages::decode(kind, fields)
+                    .unwrap_or(regions::ClientRequest::Regions);
+            }
         };
         let staleness = body["max_staleness_ms"].as_u64().map(Nanos::from_millis);
-        regions::Request::Register(RegisterRequest {
+        regions::ClientRequest::Register(RegisterRequest {
             numbered: store_messages::numbered(fields).unwrap_or_default(),
             fresh: staleness
                 .map(Freshness::Within)
@@ -166,7 +172,7 @@ impl Serves<Calls> for SimulatedRegionNode {
 
     fn answered(is_mixed: &mut bool, response: Response) -> calls::Reply {
         match response {
-            Response::Register(Answered { answer, basis }) if *is_mixed => {
+            Response::Register(ServedResponse { answer, basis }) if *is_mixed => {
                 calls::Reply::Answered(match answer {
                     RegisterAnswer::Value(value) => json!({"value": value}),
                     RegisterAnswer::Done => json!({"commit_index": basis.map(|basis| basis.index)}),

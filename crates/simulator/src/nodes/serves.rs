@@ -7,7 +7,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_stores::{
     Key, NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest, SiblingAnswer,
-    SiblingRequest, Stamp, StoreNode, raft::freshness::Answered,
+    SiblingRequest, Stamp, StoreNode, raft::freshness::ServedResponse,
 };
 
 use crate::{
@@ -151,7 +151,7 @@ where
 
 impl<N> Serves<Registers> for N
 where
-    N: StoreNode<Request = RegisterRequest, Answer: Into<Answered>>,
+    N: StoreNode<Request = RegisterRequest, Answer: Into<ServedResponse>>,
 {
     type Recorder = ();
 
@@ -195,7 +195,7 @@ pub(super) fn numbered_request(request: Request<Registers>) -> RegisterRequest {
     }
 }
 
-pub(super) fn register_reply(response: Answered) -> registers::Reply {
+pub(super) fn register_reply(response: ServedResponse) -> registers::Reply {
     match response.answer {
         RegisterAnswer::Value(value) => registers::Reply::Value(value.unwrap_or_default()),
         // Clients of registers access one key per request.
@@ -206,7 +206,7 @@ pub(super) fn register_reply(response: Answered) -> registers::Reply {
     }
 }
 
-pub(super) fn transaction_reply(response: Answered) -> calls::Reply {
+pub(super) fn transaction_reply(response: ServedResponse) -> calls::Reply {
     let read_value = |answer| match answer {
         RegisterAnswer::Value(value) => value.unwrap_or_default(),
         _ => Json::Null,

@@ -5,7 +5,8 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::{
     Key, NumberedWrite, RegisterAnswer,
     regions::{
-        Decision, Descriptor, Failure, Mode, RegionStatus, Request, Response, Value, key_of,
+        ClientRequest, Decision, Descriptor, Failure, Mode, MvccValue, RegionStatus, Response,
+        key_of,
     },
 };
 
@@ -56,11 +57,11 @@ impl<'j> Fields<'j> {
     }
 
     /// What a write leaves.
-    fn value(self) -> Result<Value, String> {
+    fn value(self) -> Result<MvccValue, String> {
         if self.0.get("delete") == Some(&Json::Bool(true)) {
-            return Ok(Value::Absent);
+            return Ok(MvccValue::Absent);
         }
-        self.get("value").cloned().map(Value::Present)
+        self.get("value").cloned().map(MvccValue::Present)
     }
 
     /// The start timestamp in an id such as `t1`. No transaction starts at the one for any other id.
@@ -117,7 +118,7 @@ pub fn numbered(body: &Map<String, Json>) -> Result<Option<NumberedWrite>, Strin
 /// # Errors
 ///
 /// Names the field that is missing or invalid.
-pub fn decode(kind: &str, body: &Map<String, Json>) -> Result<Request, String> {
+pub fn decode(kind: &str, body: &Map<String, Json>) -> Result<ClientRequest, String> {
     let fields = Fields(body);
     let key = || fields.key("key");
     match kind {
@@ -126,53 +127,53 @@ pub fn decode(kind: &str, body: &Map<String, Json>) -> Result<Request, String> {
         _ => {}
     }
     Ok(match kind {
-        "occ_begin" => Request::Begin(match body.get("isolation").map(Json::as_str) {
+        "occ_begin" => ClientRequest::Begin(match body.get("isolation").map(Json::as_str) {
             None | Some(Some("serializable")) => Mode::Optimistic,
             Some(Some("snapshot")) => Mode::Snapshot,
             _ => return Err("\"isolation\" has to be \"serializable\" or \"snapshot\"".to_owned()),
         }),
-        "occ_read" => Request::Read {
+        "occ_read" => ClientRequest::Read {
             transaction: fields.transaction()?,
             key: key()?,
         },
-        "occ_commit" => Request::Commit {
+        "occ_commit" => ClientRequest::Commit {
             transaction: fields.transaction()?,
             reads: fields.list("read_versions", |read| read.number("version"))?,
             writes: fields.list("writes", Fields::value)?,
         },
         "mvcc_put" => match fields.number("timestamp")? {
             MAX_TIMESTAMP.. => return Err("\"timestamp\" has to be below 2^52".to_owned()),
-            timestamp => Request::PutAt {
+            timestamp => ClientRequest::PutAt {
                 key: key()?,
                 value: fields.value()?,
                 timestamp,
             },
         },
-        "mvcc_get" => Request::GetAt {
+        "mvcc_get" => ClientRequest::GetAt {
             key: key()?,
             timestamp: fields.number("read_timestamp")?,
         },
-        "mvcc_gc" if body.contains_key("safe_point") => Request::Collect {
+        "mvcc_gc" if body.contains_key("safe_point") => ClientRequest::Collect {
             safe_point: fields.number("safe_point")?,
         },
-        "mvcc_gc" => Request::Collect {
+        "mvcc_gc" => ClientRequest::Collect {
             safe_point: u64::MAX,
         },
-        "region_put" => Request::InRegion {
+        "region_put" => ClientRequest::InRegion {
             key: key()?,
             value: Some(fields.get("value")?.clone()),
             numbered: numbered(body)?,
         },
-        "region_get" => Request::InRegion {
+        "region_get" => ClientRequest::InRegion {
             key: key()?,
             value: None,
             numbered: None,
         },
-        "region_split" => Request::Split {
+        "region_split" => ClientRequest::Split {
             region: fields.number("region_id")?,
             key: fields.key("split_key")?,
         },
-        _ => Request::Regions,
+        _ => ClientRequest::Regions,
     })
 }
 

@@ -13,7 +13,7 @@ mod search;
 
 use sibcheck_oracles::SplitMix64;
 use sibcheck_simulator::simulation::Disk;
-use sibcheck_stores::{EffectsOf, Outgoing, RequestId, StoreNode, carry_out};
+use sibcheck_stores::{EffectsOf, Outgoing, RequestId, StoreNode, apply_effects};
 
 /// What a node finds on its disk when it starts.
 fn recovered<P: Ord + Clone, R: Clone>(disk: &mut Disk<P, R>) -> Vec<(P, R)> {
@@ -39,7 +39,7 @@ fn answers_of<N: StoreNode>(
         Outgoing::Reply(id, answer) => answers.push((id, answer)),
         Outgoing::SetTimer(..) => {}
     };
-    let Ok(()) = carry_out::<N, _>(&mut effects, disk, &mut leaves);
+    let Ok(()) = apply_effects::<N, _>(&mut effects, disk, &mut leaves);
     answers
 }
 

@@ -13,7 +13,7 @@ use sibcheck_simulator::simulation::Nanos;
 use sibcheck_stores::{
     Change, Effect, EffectsOf, Key, MaybeTombstone, Setting, SiblingAnswer, SiblingRequest, Store,
     StoreNode,
-    dynamo::{Dynamo, Inspected, Message, Place, Record},
+    dynamo::{Dynamo, DynamoInspection, Message, Place, Record},
 };
 
 /// A value; `None` is a tombstone.
@@ -187,7 +187,7 @@ impl DynamoCluster {
     }
 
     /// The state of a key at a node.
-    pub(crate) fn seen(&self, node: u32, key: &Key) -> Inspected<TextValue> {
+    pub(crate) fn seen(&self, node: u32, key: &Key) -> DynamoInspection<TextValue> {
         self.nodes[node as usize].inspected(key)
     }
 

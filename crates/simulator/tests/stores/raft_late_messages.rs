@@ -7,8 +7,8 @@ use sibcheck_clocks::Actor;
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
-    raft::{Message, NodeRole, freshness::Answered, message::Consensus},
-    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
+    raft::{Message, NodeRole, freshness::ServedResponse, message::Consensus},
+    regions::{ClientRequest, Envelope, GroupPlace, GroupRecord, RegionNode},
 };
 
 use crate::answers_of;
@@ -64,7 +64,7 @@ impl ManualCluster {
         self.responses.extend(
             responses
                 .into_iter()
-                .map(|(_, response)| Answered::from(response).answer),
+                .map(|(_, response)| ServedResponse::from(response).answer),
         );
         while !self.in_flight.is_empty() {
             let sent = self.in_flight.remove(0);
@@ -114,7 +114,7 @@ impl ManualCluster {
         self.requests += 1;
         let (id, request) = (self.requests, RegisterRequest::new("x".into(), act));
         self.step(node, |node, effects| {
-            node.request(id, Request::Register(request), &mut || 0, effects);
+            node.request(id, ClientRequest::Register(request), &mut || 0, effects);
         });
         self.responses.pop()
     }

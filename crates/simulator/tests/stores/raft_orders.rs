@@ -24,8 +24,8 @@ use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     Change, EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, Store,
     StoreNode as _,
-    raft::freshness::Answered,
-    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
+    raft::freshness::ServedResponse,
+    regions::{ClientRequest, Envelope, GroupPlace, GroupRecord, RegionNode},
 };
 
 /// The number of steps after which a client stops waiting for an answer.
@@ -116,7 +116,7 @@ impl World {
         let disk = &mut self.disks[at];
         let in_flight = &mut self.in_flight;
         for (id, answer) in answers_of(node, at as u32, disk, in_flight, act) {
-            self.record_response(id as usize, Answered::from(answer).answer);
+            self.record_response(id as usize, ServedResponse::from(answer).answer);
         }
     }
 
@@ -143,7 +143,12 @@ impl World {
         self.clients[client] = Some(op);
         let request = RegisterRequest::new("x".into(), act);
         self.act(node, |node, effects| {
-            node.request(op as u64, Request::Register(request), &mut || 0, effects);
+            node.request(
+                op as u64,
+                ClientRequest::Register(request),
+                &mut || 0,
+                effects,
+            );
         });
     }
 

@@ -8,8 +8,8 @@ use sibcheck_clocks::Actor;
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
     EffectsOf, RegisterAct, RegisterAnswer, RegisterRequest, Setting, StoreNode as _,
-    raft::freshness::{Answered, Because, Freshness},
-    regions::{Envelope, GroupPlace, GroupRecord, RegionNode, Request},
+    raft::freshness::{Because, Freshness, ServedResponse},
+    regions::{ClientRequest, Envelope, GroupPlace, GroupRecord, RegionNode},
 };
 
 use crate::answers_of;
@@ -22,7 +22,7 @@ struct ReadCluster {
     in_flight: Vec<(u32, u32, Envelope)>,
     cut_off: Option<u32>,
     wall: Nanos,
-    answers: Vec<Answered>,
+    answers: Vec<ServedResponse>,
 }
 
 impl ReadCluster {
@@ -63,7 +63,7 @@ impl ReadCluster {
         self.answers.extend(
             answers
                 .into_iter()
-                .map(|(_, answer)| Answered::from(answer)),
+                .map(|(_, answer)| ServedResponse::from(answer)),
         );
     }
 
@@ -93,7 +93,7 @@ impl ReadCluster {
         node: u32,
         act: RegisterAct,
         fresh: Option<Freshness>,
-    ) -> Option<Answered> {
+    ) -> Option<ServedResponse> {
         self.answers.clear();
         let request = RegisterRequest {
             fresh,
@@ -101,7 +101,12 @@ impl ReadCluster {
         };
         let wall = self.wall.0;
         self.act(node, |node, effects| {
-            node.request(wall, Request::Register(request), &mut || wall, effects);
+            node.request(
+                wall,
+                ClientRequest::Register(request),
+                &mut || wall,
+                effects,
+            );
         });
         self.deliver();
         if self.answers.is_empty() {

@@ -7,7 +7,7 @@ use sibcheck_built_in::RegionCluster;
 use sibcheck_simulator::simulation::Nanos;
 use sibcheck_stores::{
     Key, RegisterAct, RegisterRequest,
-    regions::{Decision, Mode, RegionStatus, Request, Response, Value, key_of},
+    regions::{ClientRequest, Decision, Mode, MvccValue, RegionStatus, Response, key_of},
 };
 
 const SECOND: Nanos = Nanos::from_millis(1_000);
@@ -28,7 +28,7 @@ fn access(
 ) -> Option<Json> {
     match cluster.call(
         node,
-        Request::InRegion {
+        ClientRequest::InRegion {
             key: key(number),
             value,
             numbered: None,
@@ -40,7 +40,7 @@ fn access(
 }
 
 fn regions(cluster: &mut RegionCluster, node: u32) -> Vec<RegionStatus> {
-    let Some(Response::Regions(regions)) = cluster.call(node, Request::Regions) else {
+    let Some(Response::Regions(regions)) = cluster.call(node, ClientRequest::Regions) else {
         panic!()
     };
     regions
@@ -49,7 +49,7 @@ fn regions(cluster: &mut RegionCluster, node: u32) -> Vec<RegionStatus> {
 fn split(cluster: &mut RegionCluster, region: u32) {
     let response = cluster.call(
         0,
-        Request::Split {
+        ClientRequest::Split {
             region: region.into(),
             key: key(region),
         },
@@ -116,14 +116,15 @@ fn a_large_region_splits_by_itself_and_a_node_that_missed_it_takes_over() {
 #[test]
 fn overwrites_and_deletes_leave_a_bounded_state() {
     let overwrite = |cluster: &mut RegionCluster, number: u32| {
-        let Some(Response::Begun(transaction)) = cluster.call(0, Request::Begin(Mode::Optimistic))
+        let Some(Response::Begun(transaction)) =
+            cluster.call(0, ClientRequest::Begin(Mode::Optimistic))
         else {
             panic!()
         };
-        let writes = vec![(key(0), Value::Present(number.into()))];
+        let writes = vec![(key(0), MvccValue::Present(number.into()))];
         let response = cluster.call(
             0,
-            Request::Commit {
+            ClientRequest::Commit {
                 transaction,
                 reads: Vec::new(),
                 writes,
@@ -142,7 +143,7 @@ fn overwrites_and_deletes_leave_a_bounded_state() {
         ];
         cluster.call(
             0,
-            Request::Register(RegisterRequest::new(
+            ClientRequest::Register(RegisterRequest::new(
                 key(number),
                 RegisterAct::Transaction(parts),
             )),
@@ -167,8 +168,8 @@ fn overwrites_and_deletes_leave_a_bounded_state() {
     }
 }
 
-fn register(number: u32, act: RegisterAct) -> Request {
-    Request::Register(RegisterRequest::new(key(number), act))
+fn register(number: u32, act: RegisterAct) -> ClientRequest {
+    ClientRequest::Register(RegisterRequest::new(key(number), act))
 }
 
 #[test]
@@ -237,7 +238,7 @@ fn a_snapshot_sees_no_write_that_a_later_read_has_missed() {
         cluster.send(round % 3, register(1, RegisterAct::Write(round.into())));
         cluster.run_for(Nanos::from_micros(100).times(round.into()));
         let Some(Response::Begun(transaction)) =
-            cluster.call(oracle, Request::Begin(Mode::Snapshot))
+            cluster.call(oracle, ClientRequest::Begin(Mode::Snapshot))
         else {
             panic!()
         };
@@ -245,7 +246,7 @@ fn a_snapshot_sees_no_write_that_a_later_read_has_missed() {
         cluster.run_for(Nanos::from_millis(20));
         let Some(Response::Version(seen)) = cluster.call(
             0,
-            Request::Read {
+            ClientRequest::Read {
                 transaction,
                 key: key(1),
             },

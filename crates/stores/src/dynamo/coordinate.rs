@@ -10,11 +10,11 @@ use crate::{
 };
 
 use super::{
-    Dynamo, Effects, OpId, Outcome,
+    Dynamo, Effects, OpId, WriteOutcome,
     load::bytes_of,
     message::{Body, Write},
     participants::{InPlaceOf, are_enough, others},
-    record::Life,
+    record::Incarnation,
     rules::{ActorNames, Durable},
 };
 
@@ -101,7 +101,12 @@ impl<V: StoredValue> Dynamo<V> {
             self.forward(id, coordinator, write, effects);
         } else {
             let why = "all owners of the key were removed, and others do not own it yet; try again";
-            answer(id, write.key, Outcome::Refused(why.to_owned()), effects);
+            answer(
+                id,
+                write.key,
+                WriteOutcome::Refused(why.to_owned()),
+                effects,
+            );
         }
     }
 
@@ -120,7 +125,11 @@ impl<V: StoredValue> Dynamo<V> {
             key: write.key.clone(),
             to,
         });
-        let to_life = self.lives.get(&to).copied().unwrap_or(Life::FIRST);
+        let to_life = self
+            .incarnations
+            .get(&to)
+            .copied()
+            .unwrap_or(Incarnation::FIRST);
         let body = Body::Forward {
             op,
             to_life,
@@ -135,14 +144,14 @@ impl<V: StoredValue> Dynamo<V> {
         &mut self,
         from: u32,
         op: OpId,
-        to_life: Life,
+        to_life: Incarnation,
         write: &Write<V>,
         instead_of: Option<u32>,
         effects: &mut Effects<V>,
     ) {
-        if to_life != self.life() {
-            // This node may have done the write in an earlier life.
-            let outcome = Outcome::Unknown;
+        if to_life != self.incarnation() {
+            // This node may have done the write in an earlier incarnation.
+            let outcome = WriteOutcome::Unknown;
             self.send(from, Body::Forwarded { op, outcome }, effects);
         } else if self.forwarded.insert((from, op), self.round).is_none()
             || !self.safeguards.has(Safeguard::DeduplicateRequests)
@@ -152,7 +161,7 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// Handles the outcome of a write that this node forwarded.
-    pub(super) fn forwarded(&mut self, op: OpId, outcome: &Outcome, effects: &mut Effects<V>) {
+    pub(super) fn forwarded(&mut self, op: OpId, outcome: &WriteOutcome, effects: &mut Effects<V>) {
         let Some(Pending {
             task: PendingTask::Forward { id, key, .. },
             ..
@@ -177,7 +186,7 @@ impl<V: StoredValue> Dynamo<V> {
                  replace siblings with the context of a read, or write less",
                 MAX_KEY_BYTES / 1_000_000
             );
-            self.answer(waiter, write.key, Outcome::Refused(why), effects);
+            self.answer(waiter, write.key, WriteOutcome::Refused(why), effects);
         } else {
             self.give_dot(waiter, write, instead_of, effects);
         }
@@ -213,7 +222,7 @@ impl<V: StoredValue> Dynamo<V> {
         let nodes = self.participants_instead_of(&key, instead_of);
         if nodes.iter().all(|(node, _)| *node != self.position) {
             let why = "this node does not own the key any more, or does not yet; try again";
-            self.answer(waiter, key, Outcome::Refused(why.to_owned()), effects);
+            self.answer(waiter, key, WriteOutcome::Refused(why.to_owned()), effects);
             return;
         }
         self.renew_names(effects);
@@ -235,7 +244,12 @@ impl<V: StoredValue> Dynamo<V> {
         let (set, stamp) = match stamp {
             Ok(made) => made,
             Err(error) => {
-                self.answer(waiter, key, Outcome::Refused(error.to_string()), effects);
+                self.answer(
+                    waiter,
+                    key,
+                    WriteOutcome::Refused(error.to_string()),
+                    effects,
+                );
                 return;
             }
         };
@@ -328,7 +342,7 @@ impl<V: StoredValue> Dynamo<V> {
                         // The node has handed the key off and forgotten it, so it has nothing to send.
                         cov_mark::hit!(a_written_key_was_handed_off);
                         self.pending.remove(&op);
-                        self.answer(waiter, key, Outcome::Unknown, effects);
+                        self.answer(waiter, key, WriteOutcome::Unknown, effects);
                     } else {
                         let nodes = self.participants(&key);
                         self.send_write(op, nodes, effects);
@@ -447,7 +461,7 @@ impl<V: StoredValue> Dynamo<V> {
             *acknowledged = true;
             let waiter = *waiter;
             let key = key.clone();
-            let outcome = Outcome::Written(stamp.clone());
+            let outcome = WriteOutcome::Written(stamp.clone());
             self.reap_early(&key, effects);
             self.answer(waiter, key, outcome, effects);
         }
@@ -457,7 +471,7 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// Reports the outcome of a write to the client or the node that waits for it.
-    fn answer(&self, waiter: Waiter, key: Key, outcome: Outcome, effects: &mut Effects<V>) {
+    fn answer(&self, waiter: Waiter, key: Key, outcome: WriteOutcome, effects: &mut Effects<V>) {
         match waiter {
             Waiter::Client(id) => answer(id, key, outcome, effects),
             Waiter::Node(node, op) => self.send(node, Body::Forwarded { op, outcome }, effects),
@@ -504,7 +518,7 @@ impl<V: StoredValue> Dynamo<V> {
                     ..
                 }) => {
                     if !acknowledged {
-                        self.answer(waiter, key.clone(), Outcome::Unknown, effects);
+                        self.answer(waiter, key.clone(), WriteOutcome::Unknown, effects);
                     }
                     let silent = participants.iter().filter(|(_, (_, durable))| !durable);
                     self.suspected.extend(silent.map(|(node, _)| *node));
@@ -513,7 +527,7 @@ impl<V: StoredValue> Dynamo<V> {
                 }
                 Some(PendingTask::Forward { id, key, to }) => {
                     self.suspected.insert(to);
-                    answer(id, key, Outcome::Unknown, effects);
+                    answer(id, key, WriteOutcome::Unknown, effects);
                 }
                 Some(PendingTask::HandOff { to, .. }) => {
                     self.handing_off_to.remove(&to);
@@ -534,15 +548,20 @@ fn missed(participants: &BTreeMap<u32, (InPlaceOf, bool)>) -> Vec<u32> {
 }
 
 /// Answers a client's write.
-fn answer<V: StoredValue>(id: RequestId, key: Key, outcome: Outcome, effects: &mut Effects<V>) {
+fn answer<V: StoredValue>(
+    id: RequestId,
+    key: Key,
+    outcome: WriteOutcome,
+    effects: &mut Effects<V>,
+) {
     let answer = match outcome {
-        Outcome::Written(stamp) => SiblingAnswer::Written {
+        WriteOutcome::Written(stamp) => SiblingAnswer::Written {
             key,
             context: DottedStore::<()>::write_context(&stamp),
             stamp,
         },
-        Outcome::Refused(why) => SiblingAnswer::Refused(StoreError::Coordinator(why)),
-        Outcome::Unknown => SiblingAnswer::Unknown,
+        WriteOutcome::Refused(why) => SiblingAnswer::Refused(StoreError::Coordinator(why)),
+        WriteOutcome::Unknown => SiblingAnswer::Unknown,
     };
     effects.push(Effect::Reply(id, answer));
 }

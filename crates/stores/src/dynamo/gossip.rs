@@ -1,7 +1,7 @@
 //! Failure detection by gossip: SWIM (Das, Gupta, Motivala 2002), as the crate `foca` implements it.
 //!
 //! The nodes probe each other in turn, let others probe whoever does not answer, and pass on what they find. `foca` does
-//! no I/O: it gets packets and timers from here, and randomness from a generator that is seeded with the node's life. So
+//! no I/O: it gets packets and timers from here, and randomness from a generator that is seeded with the node's incarnation. So
 //! a run still depends only on its plan. A node that is found failed is suspected like one that has not answered a
 //! request: it is heard again as soon as it sends anything.
 
@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::StoredValue;
 
-use super::{Dynamo, Effects, Life, message::Body, quorums::Detector};
+use super::{Dynamo, Effects, Incarnation, message::Body, quorums::Detector};
 
 /// Rounds between two probes of a node, as milliseconds: `foca` sees a round as one.
 const PROBES: u64 = 8;
@@ -34,7 +34,7 @@ const ANNOUNCES: u64 = 16;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct GossipIdentity {
     node: u32,
-    life: Life,
+    life: Incarnation,
     number: u32,
 }
 
@@ -76,7 +76,7 @@ impl fmt::Debug for Gossip {
 }
 
 impl Gossip {
-    fn new(node: u32, life: Life) -> Self {
+    fn new(node: u32, life: Incarnation) -> Self {
         let config = foca::Config {
             probe_period: Duration::from_millis(PROBES),
             probe_rtt: Duration::from_millis(PROBES / 2),
@@ -109,7 +109,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Begins to probe, if the store does, and tells all other nodes.
     pub(super) fn begin_gossip(&mut self, effects: &mut Effects<V>) {
         if self.quorums.detector == Detector::Swim {
-            self.gossip = Some(Box::new(Gossip::new(self.position, self.life())));
+            self.gossip = Some(Box::new(Gossip::new(self.position, self.incarnation())));
             self.announce(effects);
         }
     }
@@ -125,7 +125,7 @@ impl<V: StoredValue> Dynamo<V> {
         for &node in self.peers.iter().filter(|node| !alive.contains(node)) {
             let anybody = GossipIdentity {
                 node,
-                life: Life::FIRST,
+                life: Incarnation::FIRST,
                 number: 0,
             };
             // A packet that cannot be written is like one that is lost, here and below.

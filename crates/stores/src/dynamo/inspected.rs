@@ -10,7 +10,7 @@ use super::Dynamo;
 
 /// What a node knows of one key and of the other nodes. Nodes are named by their positions.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Inspected<V> {
+pub struct DynamoInspection<V> {
     /// The version of the view that the node uses.
     pub view: u64,
     /// The members in that version.
@@ -62,11 +62,11 @@ impl<V: StoredValue> Dynamo<V> {
     }
 
     /// Inspects a key. O(siblings + log keys).
-    pub fn inspected(&self, key: &Key) -> Inspected<V> {
+    pub fn inspected(&self, key: &Key) -> DynamoInspection<V> {
         let set = self.set(key);
         let siblings = set.values().map(|(dot, value)| (dot, value.clone()));
         let hints = self.kept.get(key).map(|kept| &kept.hints);
-        Inspected {
+        DynamoInspection {
             view: self.view.version,
             members: self.view.members.iter().copied().collect(),
             changes: self.next_ring.is_some(),

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
     use std::sync::Arc;
 
-    use crate::dynamo::{Dots, Life, OpId};
+    use crate::dynamo::{Dots, Incarnation, OpId};
 
     #[test]
     fn the_size_of_a_message_is_that_of_its_text() {
@@ -144,13 +144,13 @@ mod tests {
         held.note_set(&set);
         held.note_set(&DvvSet::<&str>::empty());
         let message = Message {
-            life: Life::FIRST,
+            life: Incarnation::FIRST,
             to_life: None,
             dots: Arc::new(vec![Dots(0, 12)]),
             view: 0,
             body: Body::Fetched {
                 op: OpId {
-                    life: Life::FIRST,
+                    life: Incarnation::FIRST,
                     number: 1,
                 },
                 set,

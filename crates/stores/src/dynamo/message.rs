@@ -8,28 +8,28 @@ use sibcheck_clocks::{DottedVersionVector, DvvSet, VectorClock};
 use crate::{Change, Key};
 
 use super::{
-    record::{Dots, Life},
+    record::{Dots, Incarnation},
     tree::Part,
     view::View,
 };
 
-/// Identifies an operation of a node: the life in which it began, and a number.
+/// Identifies an operation of a node: the incarnation in which it began, and a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct OpId {
-    /// The node's life.
-    pub life: Life,
-    /// Counts the operations of this life.
+    /// The node's incarnation.
+    pub life: Incarnation,
+    /// Counts the operations of this incarnation.
     pub number: u64,
 }
 
 /// A message from one node to another.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Message<V> {
-    /// The sender's life.
-    pub life: Life,
-    /// The latest life of the receiver that the sender knows of, if any.
+    /// The sender's incarnation.
+    pub life: Incarnation,
+    /// The latest incarnation of the receiver that the sender knows of, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub to_life: Option<Life>,
+    pub to_life: Option<Incarnation>,
     /// How many dots each node has given out, by position, as far as the sender knows. Whoever knows a dot knows at
     /// least its node's number at that time.
     #[serde(default)]
@@ -90,9 +90,9 @@ pub enum Body<V> {
     Forward {
         /// The sender's operation.
         op: OpId,
-        /// The life of the receiver that is meant. In a later life it refuses, as it may have done the write
+        /// The incarnation of the receiver that is meant. In a later incarnation it refuses, as it may have done the write
         /// before.
-        to_life: Life,
+        to_life: Incarnation,
         /// The write.
         write: Write<V>,
         /// The owner for which the receiver stands in, if the sender suspects one.
@@ -103,7 +103,7 @@ pub enum Body<V> {
         /// The receiver's operation that this answers.
         op: OpId,
         /// The outcome.
-        outcome: Outcome,
+        outcome: WriteOutcome,
     },
     /// The hash of all keys that the sender shares with the receiver.
     CompareAll {
@@ -189,7 +189,8 @@ pub struct Write<V> {
 /// The outcome of a write.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Outcome {
+#[serde(rename = "Outcome", expecting = "enum Outcome")]
+pub enum WriteOutcome {
     /// Enough nodes have it on storage, under this version.
     Written(DottedVersionVector),
     /// It was refused, for this reason, and nothing was done.

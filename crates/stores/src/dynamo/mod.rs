@@ -167,9 +167,9 @@ pub use quorums::{Detector, Quorums, UnknownQuorums};
 pub use rules::{ActorNames, Disks, Durable, Hints, Reaping, Rules, Trees, Views};
 #[cfg(feature = "dynamo")]
 pub use {
-    inspected::Inspected,
-    message::{Body, Message, OpId, Outcome, Write},
-    record::{Dots, Life, Place, Record},
+    inspected::DynamoInspection,
+    message::{Body, Message, OpId, Write, WriteOutcome},
+    record::{Dots, Incarnation, Place, Record},
     ring::Ring,
     tree::Part,
     view::View,

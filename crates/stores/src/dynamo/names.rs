@@ -13,7 +13,7 @@ use crate::{Effect, StoredValue};
 use super::{
     Dynamo, Effects, Message, Place, Record,
     message::Body,
-    record::{Dots, Identity, Life},
+    record::{Dots, Identity, Incarnation},
     rules::{ActorNames, Disks},
 };
 
@@ -21,14 +21,14 @@ use super::{
 const MAX_DOTS: u64 = 1 << 53;
 
 impl<V: StoredValue> Dynamo<V> {
-    /// Its present life.
-    pub(super) const fn life(&self) -> Life {
+    /// Its present incarnation.
+    pub(super) const fn incarnation(&self) -> Incarnation {
         let disk = if self.identity.disk > self.disk {
             self.identity.disk
         } else {
             self.disk
         };
-        Life {
+        Incarnation {
             disk,
             number: self.identity.life,
         }
@@ -56,7 +56,7 @@ impl<V: StoredValue> Dynamo<V> {
         }
         let has_all_counts = message.dots.len() == self.dots.len();
         if has_all_counts
-            && message.to_life == Some(self.life())
+            && message.to_life == Some(self.incarnation())
             && message.view == self.view.version
         {
             self.confirmed.insert(from);
@@ -76,7 +76,11 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         }
         let Dots(_, count) = self.dots[self.position as usize];
-        self.know_dots(self.position, Dots(self.life().disk, count + 1), effects);
+        self.know_dots(
+            self.position,
+            Dots(self.incarnation().disk, count + 1),
+            effects,
+        );
     }
 
     /// Whether it remembers all dots that it has given out under its names: on a new disk, if all names are new, or as soon
@@ -144,9 +148,9 @@ impl<V: StoredValue> Dynamo<V> {
         DvvSet::from_rows(rows).unwrap_or_else(|_| DvvSet::empty())
     }
 
-    /// Begins a life after one that others know of and that this node does not remember: its disk is an old copy, or was
-    /// made by a clock that was behind. They would take its messages for those of an earlier life.
-    pub(super) fn outlive(&mut self, known: Life, effects: &mut Effects<V>) {
+    /// Begins an incarnation after one that others know of and that this node does not remember: its disk is an old copy, or was
+    /// made by a clock that was behind. They would take its messages for those of an earlier incarnation.
+    pub(super) fn start_later_incarnation(&mut self, known: Incarnation, effects: &mut Effects<V>) {
         cov_mark::hit!(others_know_a_later_life);
         self.identity.disk = known.disk;
         self.identity.life = known.number.saturating_add(1);
@@ -154,7 +158,7 @@ impl<V: StoredValue> Dynamo<V> {
         for &peer in &self.peers {
             self.send(peer, Body::View(self.view.clone()), effects);
         }
-        // What it sent in the earlier life was not heard.
+        // What it sent in the earlier incarnation was not heard.
         self.resend_pending(effects);
     }
 

@@ -22,7 +22,7 @@ use super::{
     mechanisms::MechanismCounts,
     members::{ReadyReport, is_deleted},
     message::{Body, Write},
-    record::{Dots, Identity, KeyRecord, Life},
+    record::{Dots, Identity, Incarnation, KeyRecord},
     ring,
     rules::{Hints, Rules, Trees},
     tree::{Tree, digest},
@@ -90,8 +90,8 @@ pub struct Dynamo<V> {
     pub(super) handing_off_to: BTreeSet<u32>,
     /// Writes that others forwarded, with the round in which each arrived, so that none is done twice.
     pub(super) forwarded: BTreeMap<(u32, OpId), u64>,
-    /// The latest known life of each other node.
-    pub(super) lives: BTreeMap<u32, Life>,
+    /// The latest known incarnation of each other node.
+    pub(super) incarnations: BTreeMap<u32, Incarnation>,
     /// The failure detector, if the store has one.
     pub(super) gossip: Option<Box<Gossip>>,
     /// Nodes that did not answer in time and have not been heard of since.
@@ -173,7 +173,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             pending: BTreeMap::new(),
             handing_off_to: BTreeSet::new(),
             forwarded: BTreeMap::new(),
-            lives: BTreeMap::new(),
+            incarnations: BTreeMap::new(),
             gossip: None,
             suspected: BTreeSet::new(),
             round: 0,
@@ -216,8 +216,8 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         }
         // An old copy does not know how often the node has started.
         self.identity.life = self.start.max(self.identity.life + 1);
-        if self.is_new_disk && self.life().disk > 0 {
-            self.know_dots(self.position, Dots(self.life().disk, 0), effects);
+        if self.is_new_disk && self.incarnation().disk > 0 {
+            self.know_dots(self.position, Dots(self.incarnation().disk, 0), effects);
         }
         self.keep_identity(effects);
         self.form_rings();
@@ -230,8 +230,8 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             self.forget_all(effects);
         }
         self.hand_over(effects);
-        if self.life() != Life::FIRST {
-            // Peers must learn of the new life: the node refuses forwarded writes that are meant for an
+        if self.incarnation() != Incarnation::FIRST {
+            // Peers must learn of the new incarnation: the node refuses forwarded writes that are meant for an
             // earlier one.
             for &peer in &self.peers {
                 self.send(peer, Body::View(self.view.clone()), effects);
@@ -286,24 +286,24 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
 
     fn message(&mut self, from: u32, message: &Message<V>, effects: &mut Effects<V>) {
         if let Some(known) = message.to_life
-            && known > self.life()
+            && known > self.incarnation()
         {
-            self.outlive(known, effects);
+            self.start_later_incarnation(known, effects);
         }
         self.compare_dots(from, message, effects);
         if self.safeguards.has(Safeguard::SuspicionEnds) {
             self.suspected.remove(&from);
         }
-        let life = self.lives.entry(from).or_insert(message.life);
-        *life = (*life).max(message.life);
-        if message.life < *life && message.body.is_bound_to_view() {
-            // The sender may have lost what it knew when it sent this. If it does not know of its later life, it learns.
+        let latest = self.incarnations.entry(from).or_insert(message.life);
+        *latest = (*latest).max(message.life);
+        if message.life < *latest && message.body.is_bound_to_view() {
+            // The sender may have lost what it knew when it sent this. If it does not know of its later incarnation, it learns.
             self.send(from, Body::View(self.view.clone()), effects);
             return;
         }
-        let knows_me = message.to_life == Some(self.life());
+        let knows_me = message.to_life == Some(self.incarnation());
         if knows_me {
-            // A message from before this life may name a view that was lost with a disk.
+            // A message from before this incarnation may name a view that was lost with a disk.
             let version = self.versions.entry(from).or_insert(message.view);
             *version = (*version).max(message.view);
         }
@@ -434,8 +434,8 @@ impl<V: StoredValue> Dynamo<V> {
     pub(super) fn send(&self, to: u32, body: Body<V>, effects: &mut Effects<V>) {
         self.held.note_sent(&body);
         let message = Message {
-            life: self.life(),
-            to_life: self.lives.get(&to).copied(),
+            life: self.incarnation(),
+            to_life: self.incarnations.get(&to).copied(),
             dots: Arc::clone(&self.dots),
             view: self.view.version,
             body,
@@ -447,7 +447,7 @@ impl<V: StoredValue> Dynamo<V> {
     pub(super) fn begin(&mut self, task: PendingTask<V>) -> OpId {
         self.numbers += 1;
         let op = OpId {
-            life: self.life(),
+            life: self.incarnation(),
             number: self.numbers,
         };
         let round = self.round;

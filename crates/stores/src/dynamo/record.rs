@@ -1,6 +1,6 @@
 //! A node's records on storage, and the actor names of its dots.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, fmt};
 
 use serde::{Deserialize, Serialize};
 use sibcheck_clocks::{Actor, DvvSet};
@@ -43,24 +43,35 @@ pub enum Record<V> {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Dots(pub u64, pub u64);
 
-/// One life of a node: from a start to the next one. Later ones are greater.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Life {
+/// One incarnation of a node: from a start to the next one. Later ones are greater.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename = "Life", expecting = "struct Life")]
+pub struct Incarnation {
     /// The number of the disk.
     pub disk: u64,
     /// How often the node has started on this disk.
     pub number: u64,
 }
 
-impl Life {
-    /// The first life on the first disk.
+// Message traces hold this output, so it keeps the name that saved traces have.
+impl fmt::Debug for Incarnation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Life")
+            .field("disk", &self.disk)
+            .field("number", &self.number)
+            .finish()
+    }
+}
+
+impl Incarnation {
+    /// The first incarnation on the first disk.
     pub const FIRST: Self = Self { disk: 0, number: 1 };
 }
 
 /// The identity of a node.
 ///
 /// Its numbers only grow on a disk, and are durable before they are used. So an answer to an operation of an
-/// earlier life is never taken for an answer to a later operation, and no dot is given out twice: a node that
+/// earlier incarnation is never taken for an answer to a later operation, and no dot is given out twice: a node that
 /// forgets a key that it has written takes a new actor name (the actor epochs of Riak, pull request 1027 of
 /// its `riak_kv`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,6 +10,8 @@
 //! Staleness is measured in ticks and by the wall clock, and the larger counts: a paused node misses ticks, and a wall
 //! clock may be set back. Both at once would go unnoticed.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 use sibcheck_base::time::Nanos;
 
@@ -27,12 +29,22 @@ pub enum Freshness {
 }
 
 /// A response to a client, with the state it was served from.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Answered<R = RegisterAnswer> {
+#[derive(Clone, PartialEq)]
+pub struct ServedResponse<R = RegisterAnswer> {
     /// The response.
     pub answer: R,
     /// The state it was served from; `None` if the request never reached a state machine.
     pub basis: Option<Basis>,
+}
+
+// Message traces hold this output, so it keeps the name that saved traces have.
+impl<R: fmt::Debug> fmt::Debug for ServedResponse<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Answered")
+            .field("answer", &self.answer)
+            .field("basis", &self.basis)
+            .finish()
+    }
 }
 
 /// The state of a node when it served a response.
@@ -132,8 +144,8 @@ impl<M: StateMachine> Group<M> {
         &self,
         request: &RegisterRequest<M::Operation>,
         because: Because,
-    ) -> Answered<M::Response> {
-        Answered {
+    ) -> ServedResponse<M::Response> {
+        ServedResponse {
             answer: self
                 .state
                 .query(&request.key, &request.act, self.host.safeguards),
@@ -151,7 +163,7 @@ impl<M: StateMachine> Group<M> {
     }
 }
 
-impl From<RegisterAnswer> for Answered {
+impl From<RegisterAnswer> for ServedResponse {
     /// A response that was served from no state.
     fn from(answer: RegisterAnswer) -> Self {
         Self {

@@ -19,7 +19,7 @@ pub enum NodeRole {
 
 /// A node's role, its log and its value of one key. Nodes are named by their positions. `A` is the type of operations.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Inspected<A> {
+pub struct RaftInspection<A> {
     /// The role in the current term.
     pub role: NodeRole,
     /// `currentTerm`: the latest term that the node has seen.
@@ -36,7 +36,7 @@ pub struct Inspected<A> {
     pub value: Option<Json>,
 }
 
-impl<A> Inspected<A> {
+impl<A> RaftInspection<A> {
     /// The index of the last log entry.
     pub fn last_index(&self) -> u64 {
         self.snapshot.index + self.entries.len() as u64
@@ -68,10 +68,10 @@ impl<M: StateMachine> Group<M> {
     }
 
     /// Inspects the node, given its `value` of a key. O(entries).
-    pub(crate) fn inspected(&self, value: Option<Json>) -> Inspected<M::Operation> {
+    pub(crate) fn inspected(&self, value: Option<Json>) -> RaftInspection<M::Operation> {
         let snapshot = self.log.snapshot().last;
         let entries = self.log.entries_from(snapshot.index + 1, usize::MAX);
-        Inspected {
+        RaftInspection {
             role: match self.role {
                 Role::Follower => NodeRole::Follower,
                 Role::PreCandidate(_) | Role::Candidate(_) => NodeRole::Candidate,

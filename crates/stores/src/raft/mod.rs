@@ -164,7 +164,7 @@ mod requests;
 mod rules;
 pub mod state;
 
-pub use inspected::{Inspected, NodeRole};
+pub use inspected::{NodeRole, RaftInspection};
 pub(super) use mechanisms::mechanisms;
 pub use message::Message;
 pub use rules::{Reads, UnknownReads};
@@ -182,7 +182,7 @@ use super::{
     safeguards::{Safeguard, Safeguards},
 };
 use configuration::{Member, PendingChanges};
-use freshness::{Answered, FreshnessBound};
+use freshness::{FreshnessBound, ServedResponse};
 use identity::{Incarnation, RequestKey};
 use log::{Log, Snapshot};
 use mechanisms::MechanismCounts;
@@ -204,7 +204,7 @@ pub(crate) type RecordOf<M> = Record<<M as StateMachine>::Operation, M>;
 
 /// The effects of a group. Its node adds the group's id to messages and places.
 pub(crate) type Effects<M> =
-    Vec<Effect<Answered<<M as StateMachine>::Response>, MessageOf<M>, Place, RecordOf<M>>>;
+    Vec<Effect<ServedResponse<<M as StateMachine>::Response>, MessageOf<M>, Place, RecordOf<M>>>;
 
 /// Identifies a Raft group within its cluster.
 pub(crate) type GroupId = u64;

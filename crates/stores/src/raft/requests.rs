@@ -3,7 +3,7 @@
 
 use super::{
     Effects, Group, Reads, Role, Safeguard, StateMachine,
-    freshness::{Answered, Basis, Because, Freshness, Timestamp, WallClockReader},
+    freshness::{Basis, Because, Freshness, ServedResponse, Timestamp, WallClockReader},
     identity::RequestKey,
     message::{Forward, ForwardResponse},
     state::Command,
@@ -278,7 +278,7 @@ impl<M: StateMachine> Group<M> {
         let basis = Some(basis);
         effects.push(Effect::Reply(
             request_key.id,
-            Answered {
+            ServedResponse {
                 answer: response,
                 basis,
             },
@@ -308,7 +308,7 @@ impl<M: StateMachine> Group<M> {
             let answer = M::timed_out(forwarded_in_term.is_some());
             effects.push(Effect::Reply(
                 id,
-                Answered {
+                ServedResponse {
                     answer,
                     basis: None,
                 },

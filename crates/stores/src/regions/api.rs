@@ -4,12 +4,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::routing::Descriptor;
-use crate::{Key, NumberedWrite, RegisterAnswer, RegisterRequest, raft::freshness::Answered};
+use crate::{Key, NumberedWrite, RegisterAnswer, RegisterRequest, raft::freshness::ServedResponse};
 
 /// What a key holds. Unlike `Option<Json>`, it tells a stored null from an absent key in JSON.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Value {
+#[serde(rename = "Value", expecting = "enum Value")]
+pub enum MvccValue {
     /// The key was never written, or deleted. As a version it is a tombstone.
     #[default]
     Absent,
@@ -17,7 +18,7 @@ pub enum Value {
     Present(Json),
 }
 
-impl Value {
+impl MvccValue {
     /// The value, if there is one.
     pub const fn json(&self) -> Option<&Json> {
         match self {
@@ -35,7 +36,7 @@ pub struct Version {
     /// It grows with every write of the key.
     pub number: u64,
     /// What the key holds from then on.
-    pub value: Value,
+    pub value: MvccValue,
 }
 
 /// How an interactive transaction is isolated.
@@ -87,7 +88,7 @@ impl Strategy {
 /// A client's request. Transactions are named by their start timestamps.
 #[derive(Clone, Debug, PartialEq)]
 #[expect(missing_docs, reason = "the variants describe their fields")]
-pub enum Request {
+pub enum ClientRequest {
     /// Reads or writes the latest values.
     Register(RegisterRequest),
     /// Begins a transaction.
@@ -98,12 +99,12 @@ pub enum Request {
     Commit {
         transaction: u64,
         reads: Vec<(Key, u64)>,
-        writes: Vec<(Key, Value)>,
+        writes: Vec<(Key, MvccValue)>,
     },
     /// Adds a version at a timestamp that the client chooses.
     PutAt {
         key: Key,
-        value: Value,
+        value: MvccValue,
         timestamp: u64,
     },
     /// Reads the latest version up to a timestamp, or up to the present if that is earlier.
@@ -197,11 +198,11 @@ pub enum Failure {
     NotACounter,
 }
 
-/// The response to a [`Request`].
+/// The response to a [`ClientRequest`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Response {
     /// To `Register`.
-    Register(Answered),
+    Register(ServedResponse),
     /// To `Begin`: the transaction.
     Begun(u64),
     /// To `Read`, `PutAt` and `GetAt`.
@@ -222,7 +223,7 @@ pub enum Response {
     Failed(Failure),
 }
 
-impl From<Response> for Answered {
+impl From<Response> for ServedResponse {
     /// The response to a request for registers.
     fn from(response: Response) -> Self {
         match response {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::{
-    api::{Contention, Decision, Failure, Response, Strategy, Value},
+    api::{Contention, Decision, Failure, MvccValue, Response, Strategy},
     coordinator::target,
     mvcc::LATEST,
     operation::{Op, OracleOp},
@@ -74,7 +74,10 @@ impl Coordinator {
         };
         let start = self.oracle(OracleOp::Begin(mode)).await?;
         let (count, version) = counter(self.read(start, key).await?)?;
-        let write = (key.clone(), Value::Present(count.wrapping_add(1).into()));
+        let write = (
+            key.clone(),
+            MvccValue::Present(count.wrapping_add(1).into()),
+        );
         let decision = self
             .commit(start, vec![(key.clone(), version)], vec![write])
             .await?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{
     api::{Decision, Failure, RegionStatus, Response},
     mechanisms::Mechanism,
-    operation::{Op, OpOutcome, Operation, OracleOp, Order, TransactionId},
+    operation::{Op, OpOutcome, OracleOp, Order, RoutedOperation, TransactionId},
     routing::{Descriptor, key_of, position},
     tasks::Coordinator,
 };
@@ -71,7 +71,7 @@ impl Coordinator {
         target: RegionTarget,
         op: Op,
     ) -> Result<(OpOutcome, Basis), Failure> {
-        let request = target.map(|order| Operation { epoch, op, order });
+        let request = target.map(|order| RoutedOperation { epoch, op, order });
         let response = self.submit(group, request).await;
         if matches!(response.answer, OpOutcome::TooOld(_)) {
             self.count(Mechanism::TooOld);

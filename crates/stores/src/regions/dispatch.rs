@@ -1,7 +1,7 @@
 //! Dispatches a client's request to its coordinator.
 
 use super::{
-    api::{Failure, Request, Response},
+    api::{ClientRequest, Failure, Response},
     coordinator::{RegionTarget, target},
     mvcc::LATEST,
     operation::{Op, OpOutcome, OracleOp},
@@ -10,10 +10,14 @@ use super::{
 use crate::{RegisterAct, RegisterAnswer, RequestId};
 
 /// Creates the task that serves a request.
-pub(super) fn dispatch(node: &Coordinator, id: RequestId, request: Request) -> CoordinatorTask {
+pub(super) fn dispatch(
+    node: &Coordinator,
+    id: RequestId,
+    request: ClientRequest,
+) -> CoordinatorTask {
     match request {
         // The most common request has a future of its own, which is much smaller.
-        Request::Register(request) => node.task(async move |node| {
+        ClientRequest::Register(request) => node.task(async move |node| {
             let response = node.register(request).await;
             node.reply(
                 id,
@@ -32,18 +36,18 @@ pub(super) fn dispatch(node: &Coordinator, id: RequestId, request: Request) -> C
 async fn serve(
     node: &Coordinator,
     id: RequestId,
-    request: Request,
+    request: ClientRequest,
 ) -> Result<Option<Response>, Failure> {
     Ok(Some(match request {
-        Request::Register(request) => Response::Register(node.register(request).await?),
-        Request::Begin(mode) => Response::Begun(node.oracle(OracleOp::Begin(mode)).await?),
-        Request::Read { transaction, key } => node.read(transaction, &key).await?,
-        Request::Commit {
+        ClientRequest::Register(request) => Response::Register(node.register(request).await?),
+        ClientRequest::Begin(mode) => Response::Begun(node.oracle(OracleOp::Begin(mode)).await?),
+        ClientRequest::Read { transaction, key } => node.read(transaction, &key).await?,
+        ClientRequest::Commit {
             transaction,
             reads,
             writes,
         } => Response::Decided(node.commit(transaction, reads, writes).await?),
-        Request::PutAt {
+        ClientRequest::PutAt {
             key,
             value,
             timestamp,
@@ -52,12 +56,12 @@ async fn serve(
             node.oracle(OracleOp::Advance(timestamp)).await?;
             node.version(&key, Op::Put(timestamp, value)).await?
         }
-        Request::GetAt { key, timestamp } => {
+        ClientRequest::GetAt { key, timestamp } => {
             node.version(&key, Op::Get(timestamp.min(LATEST - 1)))
                 .await?
         }
-        Request::Collect { safe_point } => node.collect(safe_point).await?,
-        Request::InRegion {
+        ClientRequest::Collect { safe_point } => node.collect(safe_point).await?,
+        ClientRequest::InRegion {
             key,
             value,
             numbered,
@@ -79,9 +83,9 @@ async fn serve(
             };
             Response::InRegion((*served.region).clone(), value)
         }
-        Request::Regions => Response::Regions(node.regions().await?),
-        Request::Split { region, key } => node.split(region, &key).await?,
-        Request::Contend {
+        ClientRequest::Regions => Response::Regions(node.regions().await?),
+        ClientRequest::Split { region, key } => node.split(region, &key).await?,
+        ClientRequest::Contend {
             strategy,
             key,
             clients,

@@ -40,10 +40,11 @@ mod transactions;
 mod transport;
 
 pub use api::{
-    Contention, Decision, Failure, Mode, RegionStatus, Request, Response, Strategy, Value, Version,
+    ClientRequest, Contention, Decision, Failure, Mode, MvccValue, RegionStatus, Response,
+    Strategy, Version,
 };
 pub use node::RegionNode;
-pub use operation::Operation;
+pub use operation::RoutedOperation;
 pub use region::State;
 pub use routing::{Descriptor, key_of};
 pub use transport::{Envelope, GroupPlace, GroupRecord};

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::{
-    api::{Value, Version},
+    api::{MvccValue, Version},
     operation::pairs,
     routing::position,
 };
@@ -46,7 +46,7 @@ impl Chain {
     fn garbage(&self, safe_point: u64) -> &[Version] {
         let overwritten = self.up_to(safe_point).saturating_sub(1);
         // A delete with a local timestamp is one above the safe point if the region has seen no later timestamp.
-        let is_deleted = matches!(self.versions[overwritten..], [Version { value: Value::Absent, timestamp, .. }] if timestamp <= safe_point + 1);
+        let is_deleted = matches!(self.versions[overwritten..], [Version { value: MvccValue::Absent, timestamp, .. }] if timestamp <= safe_point + 1);
         &self.versions[..overwritten + usize::from(is_deleted)]
     }
 
@@ -72,7 +72,7 @@ fn bytes(value: &Json) -> usize {
 }
 
 /// What a version counts towards a collection.
-fn weight(value: &Value) -> usize {
+fn weight(value: &MvccValue) -> usize {
     1 + value.json().map_or(0, bytes) / 1_024
 }
 
@@ -110,7 +110,7 @@ impl FromIterator<(Key, Json)> for Mvcc {
     fn from_iter<I: IntoIterator<Item = (Key, Json)>>(registers: I) -> Self {
         let mut mvcc = Self::default();
         for (key, value) in registers {
-            mvcc.write(&key, Value::Present(value));
+            mvcc.write(&key, MvccValue::Present(value));
         }
         mvcc.growth = 0;
         mvcc
@@ -210,7 +210,7 @@ impl Mvcc {
     }
 
     /// Adds a version, in place of one with the same timestamp. Returns its number.
-    pub(super) fn insert(&mut self, key: &Key, timestamp: u64, value: Value) -> u64 {
+    pub(super) fn insert(&mut self, key: &Key, timestamp: u64, value: MvccValue) -> u64 {
         let empty = || Chain {
             writes: self.absent_number,
             versions: Vec::with_capacity(1),
@@ -246,7 +246,7 @@ impl Mvcc {
     }
 
     /// Adds a version at the local timestamp.
-    pub(super) fn write(&mut self, key: &Key, value: Value) {
+    pub(super) fn write(&mut self, key: &Key, value: MvccValue) {
         self.insert(key, self.local_timestamp(), value);
     }
 
@@ -258,9 +258,9 @@ impl Mvcc {
                 return RegisterAnswer::Mismatch(self.value(key).cloned());
             }
             RegisterAct::Write(value) | RegisterAct::CompareAndSet { to: value, .. } => {
-                Value::Present(value.clone())
+                MvccValue::Present(value.clone())
             }
-            RegisterAct::Delete => Value::Absent,
+            RegisterAct::Delete => MvccValue::Absent,
             RegisterAct::Transaction(parts) => {
                 let answers = parts
                     .iter()
@@ -292,7 +292,7 @@ impl Mvcc {
             self.bytes -= chain.bytes(key);
             self.versions -= chain.versions.len();
             if let Some(Version {
-                value: value @ Value::Present(_),
+                value: value @ MvccValue::Present(_),
                 ..
             }) = chain.versions.pop()
             {

@@ -2,18 +2,31 @@
 //!
 //! They appear in logs and snapshots, which must stay readable.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
-use super::api::{Decision, Mode, RegionStatus, Value, Version};
+use super::api::{Decision, Mode, MvccValue, RegionStatus, Version};
 use crate::{Key, RegisterAct, RegisterAnswer, raft::GroupId};
 
 /// An operation with the epoch by which it was routed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(from = "StoredOperation")]
-pub struct Operation {
+pub struct RoutedOperation {
     pub(super) epoch: u64,
     pub(super) op: Op,
     pub(super) order: Order,
+}
+
+// Message traces hold this output, so it keeps the name that saved traces have.
+impl fmt::Debug for RoutedOperation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Operation")
+            .field("epoch", &self.epoch)
+            .field("op", &self.op)
+            .field("order", &self.order)
+            .finish()
+    }
 }
 
 #[derive(Deserialize)]
@@ -29,7 +42,7 @@ enum StoredOperation {
     Register(RegisterAct),
 }
 
-impl From<StoredOperation> for Operation {
+impl From<StoredOperation> for RoutedOperation {
     fn from(stored: StoredOperation) -> Self {
         match stored {
             StoredOperation::Routed { epoch, op, order } => Self { epoch, op, order },
@@ -42,7 +55,7 @@ impl From<StoredOperation> for Operation {
     }
 }
 
-impl Operation {
+impl RoutedOperation {
     /// What it does to a register, if it is an operation on one.
     pub const fn on_register(&self) -> Option<&RegisterAct> {
         match &self.op {
@@ -81,7 +94,7 @@ pub(super) struct Mutation {
     pub(super) key: Key,
     /// The version number that the key must still have.
     pub(super) read: Option<u64>,
-    pub(super) write: Option<Value>,
+    pub(super) write: Option<MvccValue>,
 }
 
 /// The first phase of a commit in one region.
@@ -107,7 +120,7 @@ pub(super) enum Op {
     Get(u64),
     /// Like `Get`, but in the log, so that all later writes of the region get later timestamps.
     GetSnapshot(u64),
-    Put(u64, Value),
+    Put(u64, MvccValue),
     Increment,
     /// Registers an intent to write these keys, and returns its log index.
     Intend(Vec<Key>),
@@ -212,7 +225,7 @@ pub(super) enum OracleOp {
 pub(crate) enum OpOutcome {
     Version(Version),
     /// The keys are locked, and have these values.
-    Prewritten(Vec<Value>),
+    Prewritten(Vec<MvccValue>),
     Decided(Decision),
     Region(RegionStatus),
     Number(u64),

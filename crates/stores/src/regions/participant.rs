@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    api::{Decision, Mode, Value},
+    api::{Decision, Mode, MvccValue},
     mvcc::{LATEST, Mvcc},
     operation::{Mutation, OpOutcome, Prewrite, TransactionId, pairs},
     routing::position,
@@ -27,7 +27,7 @@ struct Lock {
     transaction: TransactionId,
     primary: Key,
     /// `None` if the transaction only read the key.
-    write: Option<Value>,
+    write: Option<MvccValue>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

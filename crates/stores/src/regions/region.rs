@@ -6,9 +6,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 
 use super::{
-    api::{Decision, RegionStatus, Value, Version},
+    api::{Decision, MvccValue, RegionStatus, Version},
     mvcc::{LATEST, Mvcc, SPARED},
-    operation::{Op, OpOutcome, Operation, OracleOp, Order},
+    operation::{Op, OpOutcome, OracleOp, Order, RoutedOperation},
     oracle::Oracle,
     ordering::Intents,
     participant::Participant,
@@ -65,10 +65,14 @@ fn versions_or_registers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<M
 }
 
 impl StateMachine for State {
-    type Operation = Operation;
+    type Operation = RoutedOperation;
     type Response = OpOutcome;
 
-    fn apply(&mut self, command: &Command<Operation>, entry: Applying<'_>) -> Option<OpOutcome> {
+    fn apply(
+        &mut self,
+        command: &Command<RoutedOperation>,
+        entry: Applying<'_>,
+    ) -> Option<OpOutcome> {
         let Command::Act {
             request,
             oldest,
@@ -96,11 +100,11 @@ impl StateMachine for State {
         Some(outcome)
     }
 
-    fn is_query(operation: &Operation) -> bool {
+    fn is_query(operation: &RoutedOperation) -> bool {
         operation.op.is_read() && !matches!(operation.order, Order::After { .. })
     }
 
-    fn query(&self, key: &Key, operation: &Operation, safeguards: Safeguards) -> OpOutcome {
+    fn query(&self, key: &Key, operation: &RoutedOperation, safeguards: Safeguards) -> OpOutcome {
         let checked = self
             .check_epoch(operation, safeguards)
             .and_then(|()| self.check_order(key, operation));
@@ -125,7 +129,7 @@ impl StateMachine for State {
             + children.sum::<usize>()
     }
 
-    fn blind_response(operation: &Operation) -> Option<OpOutcome> {
+    fn blind_response(operation: &RoutedOperation) -> Option<OpOutcome> {
         matches!(
             operation.op,
             Op::Register(RegisterAct::Write(_) | RegisterAct::Delete)
@@ -174,7 +178,11 @@ impl State {
         }
     }
 
-    fn check_epoch(&self, operation: &Operation, safeguards: Safeguards) -> Result<(), OpOutcome> {
+    fn check_epoch(
+        &self,
+        operation: &RoutedOperation,
+        safeguards: Safeguards,
+    ) -> Result<(), OpOutcome> {
         let is_checked = match operation.op {
             Op::Oracle(_) | Op::Describe | Op::Split(_) | Op::ForgetChild(_) | Op::Intend(_) => {
                 false
@@ -192,7 +200,7 @@ impl State {
     fn check_order(
         &self,
         key: &Key,
-        Operation { op, order, .. }: &Operation,
+        RoutedOperation { op, order, .. }: &RoutedOperation,
     ) -> Result<(), OpOutcome> {
         let is_unordered = *order == Order::Local
             && match *op {
@@ -212,7 +220,7 @@ impl State {
     fn advance(
         &mut self,
         key: &Key,
-        Operation { op, order, .. }: &Operation,
+        RoutedOperation { op, order, .. }: &RoutedOperation,
     ) -> Result<(), OpOutcome> {
         if let Order::After { timestamp, intent } = *order {
             self.mvcc.observe(timestamp);
@@ -261,7 +269,7 @@ impl State {
     fn execute(
         &mut self,
         key: &Key,
-        operation: &Operation,
+        operation: &RoutedOperation,
         numbered: Option<&NumberedWrite>,
         entry: Applying<'_>,
     ) -> Result<OpOutcome, OpOutcome> {
@@ -306,7 +314,7 @@ impl State {
             Op::Increment => {
                 participant.check_write(key)?;
                 let count = mvcc.value(key).and_then(Json::as_i64).unwrap_or(0);
-                mvcc.write(key, Value::Present(count.wrapping_add(1).into()));
+                mvcc.write(key, MvccValue::Present(count.wrapping_add(1).into()));
             }
             Op::Prewrite(prewrite) => {
                 return participant.prewrite(mvcc, prewrite, entry.safeguards);
@@ -374,7 +382,12 @@ impl State {
         }
     }
 
-    fn put(&mut self, key: &Key, timestamp: u64, value: &Value) -> Result<OpOutcome, OpOutcome> {
+    fn put(
+        &mut self,
+        key: &Key,
+        timestamp: u64,
+        value: &MvccValue,
+    ) -> Result<OpOutcome, OpOutcome> {
         check_timestamp(timestamp, self.mvcc.safe_point(key))?;
         self.participant.check_write(key)?;
         let found = self.mvcc.get(key, timestamp);
@@ -474,7 +487,7 @@ mod tests {
                 serde_json::from_value(json!({"registers": registers, "sessions": {}})).unwrap();
             for (id, (key, act)) in (1..).zip(&acts).skip(applied) {
                 let request = json!({"node": 0, "life": {"disk": 0, "starts": 1}, "id": id});
-                let old: Command<Operation> = serde_json::from_value(
+                let old: Command<RoutedOperation> = serde_json::from_value(
                     json!({"act": {"request": request, "oldest": id, "key": key, "act": act}}),
                 )
                 .unwrap();

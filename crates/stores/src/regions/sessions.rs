@@ -175,11 +175,11 @@ mod tests {
             state::{Applying, Command},
         },
         regions::operation::{Op, Order},
-        regions::{Operation, State},
+        regions::{RoutedOperation, State},
         safeguards::Safeguards,
     };
 
-    fn applied(state: &mut State, command: &Command<Operation>) -> Option<RegisterAnswer> {
+    fn applied(state: &mut State, command: &Command<RoutedOperation>) -> Option<RegisterAnswer> {
         let entry = Applying {
             index: 1,
             members: &Members::default(),
@@ -192,7 +192,7 @@ mod tests {
         state.value(&Key::from("x")).unwrap().as_u64().unwrap()
     }
 
-    fn write(starts: u64, id: u64, oldest: u64, value: u64) -> Command<Operation> {
+    fn write(starts: u64, id: u64, oldest: u64, value: u64) -> Command<RoutedOperation> {
         Command::Act {
             request: RequestKey {
                 node: 0,
@@ -201,7 +201,7 @@ mod tests {
             },
             oldest,
             key: "x".into(),
-            act: Operation {
+            act: RoutedOperation {
                 epoch: 0,
                 op: Op::Register(RegisterAct::Write(value.into())),
                 order: Order::Local,
@@ -265,7 +265,7 @@ mod tests {
     #[test]
     fn a_request_is_applied_once_however_often_it_is_in_the_log() {
         let mut state = State::default();
-        let mut value_after = |command: &Command<Operation>| {
+        let mut value_after = |command: &Command<RoutedOperation>| {
             let response = applied(&mut state, command);
             (response.is_some(), x(&state))
         };

@@ -15,12 +15,12 @@ use std::{
 use super::{
     api::Response,
     mechanisms::{Mechanism, MechanismCounts},
-    operation::{OpOutcome, Operation},
+    operation::{OpOutcome, RoutedOperation},
     routing::Routes,
 };
 use crate::{
     RegisterAnswer, RegisterRequest, RequestId,
-    raft::{GroupId, freshness::Answered},
+    raft::{GroupId, freshness::ServedResponse},
     safeguards::{Safeguard, Safeguards},
 };
 
@@ -32,7 +32,7 @@ use crate::{
 )]
 pub(super) enum TaskCall {
     /// The response of a group.
-    Submit(GroupId, RegisterRequest<Operation>),
+    Submit(GroupId, RegisterRequest<RoutedOperation>),
     /// The next tick.
     Sleep,
 }
@@ -59,7 +59,7 @@ pub(super) struct TaskContext {
     /// The tasks that have not started.
     pub(super) spawned: VecDeque<CoordinatorTask>,
     call: Option<TaskCall>,
-    response: Option<Answered<OpOutcome>>,
+    response: Option<ServedResponse<OpOutcome>>,
 }
 
 /// A task's access to its node.
@@ -125,7 +125,7 @@ impl Coordinator {
     pub(super) fn resume(
         &self,
         mut task: CoordinatorTask,
-        response: Option<Answered<OpOutcome>>,
+        response: Option<ServedResponse<OpOutcome>>,
     ) -> Option<(CoordinatorTask, TaskCall)> {
         self.shared().response = response;
         let _ = task
@@ -136,7 +136,7 @@ impl Coordinator {
         Some((task, call))
     }
 
-    async fn suspend(&self, call: TaskCall) -> Option<Answered<OpOutcome>> {
+    async fn suspend(&self, call: TaskCall) -> Option<ServedResponse<OpOutcome>> {
         self.shared().call = Some(call);
         let mut is_resumed = false;
         poll_fn(|_| {
@@ -154,10 +154,10 @@ impl Coordinator {
     pub(super) async fn submit(
         &self,
         group: GroupId,
-        request: RegisterRequest<Operation>,
-    ) -> Answered<OpOutcome> {
+        request: RegisterRequest<RoutedOperation>,
+    ) -> ServedResponse<OpOutcome> {
         let response = self.suspend(TaskCall::Submit(group, request)).await;
-        response.unwrap_or(Answered {
+        response.unwrap_or(ServedResponse {
             answer: OpOutcome::Register(RegisterAnswer::Unavailable),
             basis: None,
         })

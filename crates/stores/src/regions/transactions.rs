@@ -17,7 +17,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use sibcheck_base::{random::mixed, time::Nanos};
 
 use super::{
-    api::{Decision, Failure, Mode, Response, Value, Version},
+    api::{Decision, Failure, Mode, MvccValue, Response, Version},
     coordinator::{RegionResponse, RegionTarget, target},
     mechanisms::Mechanism,
     mvcc::{LATEST, Mvcc},
@@ -29,7 +29,7 @@ use crate::{
     Key, RegisterAct, RegisterAnswer, RegisterRequest,
     raft::{
         FIRST_GROUP,
-        freshness::{Answered, Basis, Freshness},
+        freshness::{Basis, Freshness, ServedResponse},
     },
     safeguards::Safeguard,
 };
@@ -53,9 +53,9 @@ impl Commit {
         mode: Mode,
         primary: RegionTarget,
         reads: Vec<(Key, Option<u64>)>,
-        writes: Vec<(Key, Value)>,
+        writes: Vec<(Key, MvccValue)>,
     ) -> Self {
-        let mut by_key = BTreeMap::<Key, (Option<u64>, Option<Value>)>::new();
+        let mut by_key = BTreeMap::<Key, (Option<u64>, Option<MvccValue>)>::new();
         for (key, version) in reads {
             let (read, _) = by_key.entry(key).or_default();
             *read = read.iter().copied().chain(version).min();
@@ -87,7 +87,7 @@ impl Commit {
     }
 
     /// The results of the operations, given the values of the locked keys.
-    fn results(&self, values: Vec<Value>) -> Vec<RegisterAnswer> {
+    fn results(&self, values: Vec<MvccValue>) -> Vec<RegisterAnswer> {
         let mut view = Mvcc::default();
         for (mutation, value) in self
             .mutations
@@ -112,7 +112,7 @@ fn in_region(mutations: &[Mutation], region: &Descriptor) -> usize {
 /// The result of the first phase.
 enum Prewritten {
     /// All keys are locked, and have these values. A replica that has applied this log index has its region's locks.
-    All(Vec<Value>, u64),
+    All(Vec<MvccValue>, u64),
     /// One region has all keys, and has decided at once.
     InOneRegion(OpOutcome, Basis),
     /// A region has refused, or not responded.
@@ -160,7 +160,7 @@ impl Coordinator {
         &self,
         start: u64,
         mut reads: Vec<(Key, u64)>,
-        writes: Vec<(Key, Value)>,
+        writes: Vec<(Key, MvccValue)>,
     ) -> Result<Decision, Failure> {
         let expired = |failure| {
             if matches!(failure, Failure::TooOld(_)) {
@@ -208,7 +208,10 @@ impl Coordinator {
     }
 
     /// Executes a request for registers: as one operation, or in two phases if its keys are in several regions.
-    pub(super) async fn register(&self, mut request: RegisterRequest) -> Result<Answered, Failure> {
+    pub(super) async fn register(
+        &self,
+        mut request: RegisterRequest,
+    ) -> Result<ServedResponse, Failure> {
         let act = std::mem::replace(&mut request.act, RegisterAct::Read);
         let order = match request.fresh {
             None | Some(Freshness::Within(Nanos::ZERO)) => Order::Local,
@@ -231,7 +234,7 @@ impl Coordinator {
                 .execute(&request, |_| Op::Register(act.clone()))
                 .await?;
             if served.outcome != OpOutcome::CrossRegion {
-                return Ok(Answered {
+                return Ok(ServedResponse {
                     answer: served.outcome.into_register(),
                     basis: Some(served.basis),
                 });
@@ -244,15 +247,15 @@ impl Coordinator {
         &self,
         primary: RegionTarget,
         parts: &[(Key, RegisterAct)],
-    ) -> Result<Answered, Failure> {
+    ) -> Result<ServedResponse, Failure> {
         let (mut reads, mut writes) = (Vec::new(), Vec::new());
         for (key, part) in parts {
             match part {
                 RegisterAct::Read => reads.push((key.clone(), None)),
                 RegisterAct::Write(value) => {
-                    writes.push((key.clone(), Value::Present(value.clone())));
+                    writes.push((key.clone(), MvccValue::Present(value.clone())));
                 }
-                RegisterAct::Delete => writes.push((key.clone(), Value::Absent)),
+                RegisterAct::Delete => writes.push((key.clone(), MvccValue::Absent)),
                 // `txn_execute` has no other operations.
                 _ => return Err(Failure::Unavailable),
             }
@@ -272,14 +275,17 @@ impl Coordinator {
             OpOutcome::Register(earlier) => earlier,
             _ => RegisterAnswer::Unavailable,
         };
-        Ok(Answered {
+        Ok(ServedResponse {
             answer,
             basis: Some(basis),
         })
     }
 
     /// A planted bug: other requests come between the operations of a transaction.
-    async fn execute_one_by_one(&self, parts: &[(Key, RegisterAct)]) -> Result<Answered, Failure> {
+    async fn execute_one_by_one(
+        &self,
+        parts: &[(Key, RegisterAct)],
+    ) -> Result<ServedResponse, Failure> {
         let (mut answers, mut basis) = (Vec::new(), None);
         for (key, part) in parts {
             let served = self
@@ -290,7 +296,7 @@ impl Coordinator {
             basis = Some(served.basis);
         }
         let index = basis.map_or(0, |basis| basis.index);
-        Ok(Answered {
+        Ok(ServedResponse {
             answer: RegisterAnswer::Each { index, answers },
             basis,
         })

@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{operation::Operation, region::State};
+use super::{operation::RoutedOperation, region::State};
 use crate::raft::{
     FIRST_GROUP, GroupId, Message, MessageOf,
     message::{AppendAccepted, InstallSnapshot, Place, Record},
@@ -171,4 +171,4 @@ impl From<GroupPlace> for StoredPlace {
 /// A record on storage.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct GroupRecord(pub(crate) Record<Operation, State>);
+pub struct GroupRecord(pub(crate) Record<RoutedOperation, State>);

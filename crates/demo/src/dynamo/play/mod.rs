@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{
     Base, Store,
-    dynamo::{Dynamo, Inspected, Quorums},
+    dynamo::{Dynamo, DynamoInspection, Quorums},
 };
 
 use crate::{
@@ -95,13 +95,13 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
     }
 
     /// The state of a key at the node with the newest view of the members.
-    pub fn newest(&self, key: &str) -> Option<Inspected<TaggedValue>> {
+    pub fn newest(&self, key: &str) -> Option<DynamoInspection<TaggedValue>> {
         let all = self.inspected(key).into_iter().flatten();
         all.max_by_key(|node| node.view)
     }
 
     /// The state of a key at each node, `None` for a node that is down.
-    pub fn inspected(&self, key: &str) -> Vec<Option<Inspected<TaggedValue>>> {
+    pub fn inspected(&self, key: &str) -> Vec<Option<DynamoInspection<TaggedValue>>> {
         self.map_nodes(|node| node.inspected(&key.into()))
     }
 

@@ -11,8 +11,8 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{
     Base, Store,
-    raft::{Inspected, NodeRole},
-    regions::Operation,
+    raft::{NodeRole, RaftInspection},
+    regions::RoutedOperation,
 };
 
 use crate::{
@@ -85,7 +85,7 @@ impl SteppedCluster<SimulatedRegionNode> {
     }
 
     /// What each node knows of the log and of a key, `None` for a node that is down.
-    pub fn inspected(&self, key: &str) -> Vec<Option<Inspected<Operation>>> {
+    pub fn inspected(&self, key: &str) -> Vec<Option<RaftInspection<RoutedOperation>>> {
         self.map_nodes(|node| node.0.inspected(&key.into()))
     }
 

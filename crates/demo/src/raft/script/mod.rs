@@ -11,8 +11,8 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{
     Base,
-    raft::{Inspected, NodeRole, Reads},
-    regions::Operation,
+    raft::{NodeRole, RaftInspection, Reads},
+    regions::RoutedOperation,
 };
 
 use crate::{
@@ -106,7 +106,7 @@ impl Cast {
 }
 
 /// Whether one of these nodes leads the others, and all have the same committed log.
-fn agree(nodes: &[Inspected<Operation>]) -> bool {
+fn agree(nodes: &[RaftInspection<RoutedOperation>]) -> bool {
     let leaders = nodes.iter().filter(|node| node.role == NodeRole::Leader);
     let [leader] = leaders.collect::<Vec<_>>()[..] else {
         return false;

@@ -8,9 +8,9 @@ use serde_json::Value as Json;
 use sibcheck_base::time::Nanos;
 
 use super::{
-    api::{RegionStatus, Request, Response},
+    api::{ClientRequest, RegionStatus, Response},
     dispatch::dispatch,
-    operation::{OpOutcome, Operation},
+    operation::{OpOutcome, RoutedOperation},
     region::State,
     tasks::{Coordinator, CoordinatorTask, TaskCall},
     transport::{Cause, Content, Envelope, GroupPlace, GroupRecord, Outbox},
@@ -18,8 +18,8 @@ use super::{
 use crate::{
     Change, Effect, EffectsOf, Key, Load, Membership, RequestId, Setting, Store, StoreNode,
     raft::{
-        self, DiskIdentity, FIRST_GROUP, Group, GroupId, Host, Inspected, MessageOf, TICK,
-        freshness::{Answered, WallClockReader},
+        self, DiskIdentity, FIRST_GROUP, Group, GroupId, Host, MessageOf, RaftInspection, TICK,
+        freshness::{ServedResponse, WallClockReader},
         identity::Incarnation,
         message::{FirstDiskQuery, FirstDiskResponse, Place, Record},
     },
@@ -68,7 +68,7 @@ pub struct RegionNode {
 }
 
 impl StoreNode for RegionNode {
-    type Request = Request;
+    type Request = ClientRequest;
     type Answer = Response;
     type Message = Envelope;
     type Place = GroupPlace;
@@ -156,7 +156,7 @@ impl StoreNode for RegionNode {
     fn request(
         &mut self,
         id: RequestId,
-        request: Request,
+        request: ClientRequest,
         wall_ns: WallClockReader<'_>,
         effects: &mut Effects,
     ) {
@@ -294,7 +294,7 @@ impl StoreNode for RegionNode {
 
 impl RegionNode {
     /// Inspects the first region, and a key in it. O(entries + log keys).
-    pub fn inspected(&self, key: &Key) -> Inspected<Operation> {
+    pub fn inspected(&self, key: &Key) -> RaftInspection<RoutedOperation> {
         let group = self.first_group();
         group.inspected(group.state().value(key).cloned())
     }
@@ -463,7 +463,7 @@ impl RegionNode {
     fn resume(
         &mut self,
         task: CoordinatorTask,
-        response: Option<Answered<OpOutcome>>,
+        response: Option<ServedResponse<OpOutcome>>,
         effects: &mut Effects,
     ) {
         self.calls.extend(self.coordinator.resume(task, response));
