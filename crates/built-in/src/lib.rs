@@ -3,7 +3,6 @@
 //! This crate is internal: users depend on `sibcheck`.
 
 mod region_cluster;
-mod transaction_store;
 
 pub use region_cluster::RegionCluster;
 
@@ -14,8 +13,7 @@ use sibcheck_simulator::{
     runner::{Behaviours, Recorded, drive_store, explore_store},
     workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
 };
-use sibcheck_stores::with_store;
-use transaction_store::TransactionStore;
+use sibcheck_stores::{transaction_store::TransactionStore, with_store};
 
 /// A run of any workload.
 #[derive(Debug)]

@@ -36,6 +36,7 @@ mod safeguards;
 mod siblings;
 mod storage;
 mod store;
+pub mod transaction_store;
 mod versioned;
 
 pub use dotted::DottedStore;

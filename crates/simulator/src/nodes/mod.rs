@@ -9,6 +9,7 @@ mod region_node;
 mod serves;
 mod state_log;
 pub mod store_messages;
+mod transaction_store;
 
 pub use in_process::{InProcess, Packet, StoreUnderTest, node_name};
 pub use internal_faults::{FaultEvent, FaultRequest};

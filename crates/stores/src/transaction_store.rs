@@ -12,32 +12,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use sibcheck_checkers::calls::Model;
-use sibcheck_simulator::{
-    nodes::Serves,
-    plans::Plan,
-    simulation::Nanos,
-    workloads::{
-        Calls, Request,
-        calls::{Reply, TransactionOptions},
-    },
-};
-use sibcheck_stores::{Effect, EffectsOf, Isolation, Key, RequestId, Setting, Store, StoreNode};
+use sibcheck_base::time::Nanos;
+
+use crate::{Effect, EffectsOf, Isolation, Key, RequestId, Setting, Store, StoreNode};
 
 /// How long a micro-operation takes.
 const TICK: Nanos = Nanos::from_micros(300);
 
 /// A micro-operation: a key, and the value to write or `None` for a read.
-type MicroOp = (Key, Option<Json>);
+pub type TransactionMicroOp = (Key, Option<Json>);
 
 /// For each micro-operation, all values that its key had in the transaction's view, the latest last. `None` after an abort.
-type Response = Option<Vec<Vec<Json>>>;
+pub type TransactionResponse = Option<Vec<Vec<Json>>>;
 
 /// A transaction in progress.
 #[derive(Debug)]
 struct OpenTransaction {
     id: RequestId,
-    steps: Vec<MicroOp>,
+    steps: Vec<TransactionMicroOp>,
     /// The timestamp of the last commit before it began.
     snapshot: u64,
     writes: Vec<(Key, Json)>,
@@ -46,7 +38,7 @@ struct OpenTransaction {
 
 /// The only node of such a store.
 #[derive(Debug)]
-pub(super) struct TransactionStore {
+pub struct TransactionStore {
     isolation: Isolation,
     /// The values of each key, each with its commit timestamp.
     versions: BTreeMap<Key, Vec<(u64, Json)>>,
@@ -140,8 +132,8 @@ impl TransactionStore {
 }
 
 impl StoreNode for TransactionStore {
-    type Request = Vec<MicroOp>;
-    type Answer = Response;
+    type Request = Vec<TransactionMicroOp>;
+    type Answer = TransactionResponse;
     type Message = ();
     /// A commit timestamp.
     type Place = u64;
@@ -176,7 +168,7 @@ impl StoreNode for TransactionStore {
     fn request(
         &mut self,
         id: RequestId,
-        steps: Vec<MicroOp>,
+        steps: Vec<TransactionMicroOp>,
         _: &mut dyn FnMut() -> u64,
         effects: &mut EffectsOf<Self>,
     ) {
@@ -204,41 +196,5 @@ impl StoreNode for TransactionStore {
         } else {
             self.finish(transaction, effects);
         }
-    }
-}
-
-impl Serves<Calls> for TransactionStore {
-    /// Whether keys are lists. A register is the last element of one.
-    type Recorder = bool;
-
-    fn recorder(plan: &Plan) -> bool {
-        plan.transactions()
-            .is_some_and(TransactionOptions::appends_to_lists)
-    }
-
-    fn behaviour(_: u32) -> Model {
-        Model::Transactions
-    }
-
-    fn asked(request: Request<Calls>) -> Vec<MicroOp> {
-        let operations = request.ask.argument.as_array().into_iter().flatten();
-        let step = |operation: &Json| {
-            let value = (operation["op"] != "get").then(|| operation["value"].clone());
-            (operation["key"].as_str().unwrap_or_default().into(), value)
-        };
-        operations.map(step).collect()
-    }
-
-    fn answered(has_lists: &mut bool, response: Response) -> Reply {
-        let result = |mut values: Vec<Json>| {
-            if *has_lists {
-                values.into()
-            } else {
-                values.pop().unwrap_or_default()
-            }
-        };
-        response.map_or(Reply::Refused, |results| {
-            Reply::Answered(results.into_iter().map(result).collect())
-        })
     }
 }
