@@ -28,7 +28,8 @@ fn agree(seed: u64, histories: u64) {
         .iter()
         .map(|name| name.parse::<BuiltIn>().unwrap())
     {
-        let (mut dice, mut violated) = (Dice(seed), 0);
+        let mut dice = Dice(seed);
+        let mut violated = 0;
         for _ in 0..histories {
             let choose = &mut |bound| usize::try_from(dice.roll(bound as u64)).unwrap();
             let (text, is_linearizable) =

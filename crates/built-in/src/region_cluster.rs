@@ -183,7 +183,8 @@ impl RegionCluster {
     /// Hands a request to a node.
     pub fn send(&mut self, node: u32, request: ClientRequest) -> RequestId {
         self.last += 1;
-        let (id, now) = (self.last, self.now.0);
+        let id = self.last;
+        let now = self.now.0;
         self.act(node, |node, effects| {
             node.request(id, request, &mut || now, effects);
         });

@@ -40,7 +40,8 @@ pub(super) fn benchmark(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Ma
             ))
         })
     };
-    let (clients, increments) = (count("clients")?, count("ops_per_client")?);
+    let clients = count("clients")?;
+    let increments = count("ops_per_client")?;
     let key = envelope
         .body
         .get("key")

@@ -192,7 +192,8 @@ fn check_reads(responses: &[ServedResponse]) -> (Option<bool>, u64) {
     let mut current = None;
     // Writes that timed out. Each may still take effect, once.
     let mut pending = BTreeSet::new();
-    let (mut checked, mut valid) = ([0, 0], true);
+    let mut checked = [0, 0];
+    let mut valid = true;
     for (value, [write, read]) in (0_u64..).zip(responses.as_chunks().0) {
         match write.answer {
             RegisterAnswer::Done => current = Some(value),

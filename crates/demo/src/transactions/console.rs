@@ -362,9 +362,11 @@ impl Console {
     }
 
     fn commit(&mut self, name: &str, crash_after: Option<&str>) -> Result<String, String> {
-        let (node, open) = (self.coordinator()?, self.transaction(name)?);
-        let (transaction, reads, recorded) =
-            (open.start, open.reads.clone(), open.recorded.clone());
+        let node = self.coordinator()?;
+        let open = self.transaction(name)?;
+        let transaction = open.start;
+        let reads = open.reads.clone();
+        let recorded = open.recorded.clone();
         self.open.remove(name);
         let writes = recorded.steps.iter().filter(|step| step.is_write);
         let writes: Vec<_> = writes

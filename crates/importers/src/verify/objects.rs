@@ -134,7 +134,8 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<HistoryVerdic
         replica_monotonic: options.replica_monotonic,
     };
     if !known.contains(&promise.claim) && !options.allows_any_claim {
-        let (claim, object) = (promise.claim, history.tables.model);
+        let claim = promise.claim;
+        let object = history.tables.model;
         let model = match object {
             _ if claim != Claim::Linearizable => "",
             calls::Model::GCounter | calls::Model::PnCounter => ", or give --model counter",

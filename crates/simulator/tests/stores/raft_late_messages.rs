@@ -112,7 +112,8 @@ impl ManualCluster {
     fn request(&mut self, node: u32, act: RegisterAct) -> Option<RegisterAnswer> {
         self.responses.clear();
         self.requests += 1;
-        let (id, request) = (self.requests, RegisterRequest::new("x".into(), act));
+        let id = self.requests;
+        let request = RegisterRequest::new("x".into(), act);
         self.step(node, |node, effects| {
             node.request(id, ClientRequest::Register(request), &mut || 0, effects);
         });

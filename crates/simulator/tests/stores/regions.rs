@@ -163,7 +163,8 @@ fn overwrites_and_deletes_leave_a_bounded_state() {
             });
             sizes.max().unwrap()
         };
-        let (early, late) = (peak(0..20_000), peak(20_000..60_000));
+        let early = peak(0..20_000);
+        let late = peak(20_000..60_000);
         assert!(late < early * 3 / 2, "{early}, then {late} bytes");
     }
 }

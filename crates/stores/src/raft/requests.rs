@@ -288,8 +288,10 @@ impl<M: StateMachine> Group<M> {
     /// Retries pending requests, since the leader may have changed or a message been lost, and fails those that have
     /// timed out.
     pub(super) fn retry_requests(&mut self, effects: &mut Effects<M>) {
-        let (term, is_leader) = (self.hard_state.term, self.leader == Some(self.host.me));
-        let (mut to_retry, mut timed_out) = (Vec::new(), Vec::new());
+        let term = self.hard_state.term;
+        let is_leader = self.leader == Some(self.host.me);
+        let mut to_retry = Vec::new();
+        let mut timed_out = Vec::new();
         for (id, pending) in &mut self.pending_requests {
             pending.ticks += 1;
             if pending.ticks > REQUEST_TIMEOUT_TICKS {

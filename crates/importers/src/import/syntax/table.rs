@@ -186,7 +186,9 @@ impl Table {
             [Column::Expected, Column::Replaced].map(|column| Some((column, place(column)?)));
         let has_values = layout.declared().next().is_none()
             && place(Column::Value).or(place(Column::Output)).is_some();
-        let (mut batch, mut row, mut of_records) = (Batch::default(), layout.fields(), None);
+        let mut batch = Batch::default();
+        let mut row = layout.fields();
+        let mut of_records = None;
         for record in reader.records() {
             let record = record.map_err(io)?;
             if record.iter().all(str::is_empty) {

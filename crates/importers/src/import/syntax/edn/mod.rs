@@ -61,8 +61,9 @@ pub(crate) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
             (valid, is_last || error.error_len().is_some())
         }
     };
-    let (first_line, mut reader, mut fields) =
-        (batch.line, Reader::new(text), batch.layout.fields());
+    let first_line = batch.line;
+    let mut reader = Reader::new(text);
+    let mut fields = batch.layout.fields();
     let mut end = 0;
     let error = loop {
         let (start, flaw) = match reader.next_event(&mut fields) {

@@ -6,7 +6,8 @@ use super::*;
 use crate::import::mapping::batch::Syntax;
 
 fn read(text: &str) -> Result<Json, LineError> {
-    let (mut reader, mut out) = (Reader::new(text), String::new());
+    let mut reader = Reader::new(text);
+    let mut out = String::new();
     let error = reader.next_form(&mut out).err();
     if error.is_none() && !out.is_empty() {
         serde_json::from_str::<serde::de::IgnoredAny>(&out).expect("valid JSON");
