@@ -29,7 +29,7 @@
 mod anomaly;
 pub mod bounded;
 pub mod by_claim;
-pub mod calls;
+pub mod collections;
 pub mod ending;
 pub mod explanation;
 mod finding_kinds;

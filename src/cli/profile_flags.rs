@@ -6,7 +6,7 @@ use clap::{Args, ValueHint};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_simulator::{
     plans::{Kinds, LocalhostPorts, LogPattern, LogRule, NetworkKind, Variables},
-    workloads::calls::MAX_TXN_LENGTH,
+    workloads::collections::MAX_TXN_LENGTH,
 };
 
 use super::{Failure, lists};

@@ -38,7 +38,7 @@ pub fn run(data: &[u8]) {
         match &import.history {
             AnyHistory::Registers(history) => check_registers(history),
             AnyHistory::Siblings(history) => check_siblings(history),
-            AnyHistory::Calls(_) | AnyHistory::Transactions(_) => {}
+            AnyHistory::Collections(_) | AnyHistory::Transactions(_) => {}
         }
     }
     if let Ok(history) = read_history(data) {

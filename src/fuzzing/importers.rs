@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, fmt::Write};
 use arbitrary::{Arbitrary, Unstructured};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
-    Claim, Outcome, calls,
+    Claim, Outcome, collections,
     format::AnyHistory,
     history::Tombstones,
     judge,
@@ -109,9 +109,9 @@ fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
             let verdict = judge(&history, Claim::Causal);
             verdict.ok().map(|verdict| verdict.outcome)
         }
-        AnyHistory::Calls(history) => {
+        AnyHistory::Collections(history) => {
             for claim in [Claim::Eventual, Claim::Quorum] {
-                let _ = calls::judge(&history, claim.into());
+                let _ = collections::judge(&history, claim.into());
             }
             None
         }

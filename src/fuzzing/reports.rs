@@ -92,7 +92,7 @@ fn files(data: &[u8]) {
                 check_reports(Verification { found, source });
             }
         }
-        Ok(AnyHistory::Calls(_) | AnyHistory::Transactions(_)) => {}
+        Ok(AnyHistory::Collections(_) | AnyHistory::Transactions(_)) => {}
         Err(error) => assert_harmless_line(&error.to_string()),
     }
     match import(data, "bytes of a fuzzer", &Options::default()) {
@@ -107,7 +107,7 @@ fn files(data: &[u8]) {
                         HistoryVerdicts::OneClaim(Box::new(Judged { history, verdict }))
                     })
                 }
-                AnyHistory::Calls(_) | AnyHistory::Transactions(_) => None,
+                AnyHistory::Collections(_) | AnyHistory::Transactions(_) => None,
             };
             let source = Some(ImportSource {
                 format: import.format,

@@ -6,7 +6,7 @@ use sibcheck_base::outside;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_simulator::{
     plans::{LocalhostPorts, LogPattern, LogRule, Variables},
-    workloads::calls::MAX_TXN_LENGTH,
+    workloads::collections::MAX_TXN_LENGTH,
 };
 use toml::de::DeValue;
 

@@ -196,7 +196,7 @@ fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), SavedOperation
 mod tests {
     use serde_json::json;
     use sibcheck_checkers::{
-        Claim, Judged, calls,
+        Claim, Judged, collections,
         format::{AnyHistory, read_recorded},
     };
 
@@ -211,10 +211,10 @@ mod tests {
         };
         let header = json!({"sibcheck_history": 4, "object": "broadcast", "origin": "a test", "operations": 2, "faults": 0});
         let text = format!("{header}\n{}\n{}\n", read(0, &[]), read(1, last));
-        let AnyHistory::Calls(history) = read_recorded(text.as_bytes()).unwrap() else {
-            panic!("it is a history of calls")
+        let AnyHistory::Collections(history) = read_recorded(text.as_bytes()).unwrap() else {
+            panic!("it is a history of collections")
         };
-        let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+        let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
         Judged {
             history: history.into(),
             verdict,

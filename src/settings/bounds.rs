@@ -2,11 +2,11 @@
 
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::{Claim, calls::Model};
+use sibcheck_checkers::{Claim, collections::Model};
 use sibcheck_simulator::{
     plans::{Kinds, NetworkKind, Shape, Time},
     simulation::FaultName,
-    workloads::{Dialect, calls::TransactionOptions},
+    workloads::{Dialect, collections::TransactionOptions},
 };
 use sibcheck_stores::Store;
 

@@ -95,7 +95,7 @@ impl Draft {
         let left_out = match shape.workload() {
             _ if !self.has_unknown_values() => shape.left_out,
             WorkloadName::Registers => Kinds::ALL.and_cas(),
-            WorkloadName::Siblings | WorkloadName::Calls => Kinds::ALL,
+            WorkloadName::Siblings | WorkloadName::Collections => Kinds::ALL,
         };
         // Siblings have a stronger claim on one node.
         let nodes = if self.has_inferred_cluster() {

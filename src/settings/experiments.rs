@@ -28,7 +28,7 @@ pub(super) fn run_experiments(
     let is_affordable = inference >= Inference::Cheap
         && subject.real_time_because().is_none()
         && shape.time != Time::Real;
-    let is_store = shape.workload() != WorkloadName::Calls;
+    let is_store = shape.workload() != WorkloadName::Collections;
     let suits_servers = |experiment: Experiment| {
         let is_needed = experiment != Experiment::PowerLoss || inference == Inference::Full;
         is_needed && experiment.suits_servers(shape.time)

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
         Time, Variables,
     },
     simulation::{FaultName, Nanos},
-    workloads::{Dialect, calls::TransactionOptions},
+    workloads::{Dialect, collections::TransactionOptions},
 };
 
 use super::ClaimOrLevel;

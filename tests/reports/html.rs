@@ -12,7 +12,7 @@ use std::{
 use serde_json::json;
 use sibcheck_campaign::{CheckedRun, Purpose, Subject};
 use sibcheck_checkers::{
-    Claim, Judged, calls,
+    Claim, Judged, collections,
     format::{AnyHistory, read_recorded},
     registers::{self, Budget},
 };
@@ -430,10 +430,11 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
             "call": "read", "answered": [], "final": true}),
     ];
     let text: Vec<String> = lines.iter().map(ToString::to_string).collect();
-    let AnyHistory::Calls(history) = read_recorded(text.join("\n").as_bytes()).unwrap() else {
-        panic!("it is a history of calls");
+    let AnyHistory::Collections(history) = read_recorded(text.join("\n").as_bytes()).unwrap()
+    else {
+        panic!("it is a history of collections");
     };
-    let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+    let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
     let checked = Judged {
         history: history.into(),
         verdict,

@@ -70,7 +70,7 @@ fn the_histories_show_every_invariant_violated_and_some_held() {
         let header = match recorded {
             AnyHistory::Siblings(history) => history.header,
             AnyHistory::Registers(history) => history.header,
-            AnyHistory::Calls(history) => history.header,
+            AnyHistory::Collections(history) => history.header,
             AnyHistory::Transactions(history) => history.header,
         };
         let expect = header.expect.unwrap();

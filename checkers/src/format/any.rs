@@ -3,14 +3,14 @@
 use std::io::BufRead;
 
 use super::{
-    FormatError, VERSION_OF_CALLS, VERSION_OF_TRANSACTIONS, calls,
+    FormatError, VERSION_OF_COLLECTIONS, VERSION_OF_TRANSACTIONS, collections,
     reader::{HistoryReader, read_header},
     registers,
     text::Lines,
     transactions,
 };
 use crate::{
-    calls::history::{History as Calls, Model},
+    collections::history::{History as Collections, Model},
     history::History,
     registers::history::History as Registers,
     transactions::version_4,
@@ -24,7 +24,7 @@ pub enum AnyHistory {
     /// A history of registers.
     Registers(Registers),
     /// A history of an echo, of ids, a set, a counter or logs.
-    Calls(Calls),
+    Collections(Collections),
     /// A history of transactions.
     Transactions(crate::transactions::history::History),
 }
@@ -37,12 +37,12 @@ pub enum AnyHistory {
 pub fn read_recorded(reader: impl BufRead) -> Result<AnyHistory, FormatError> {
     let mut lines = Lines::new(reader);
     let first = lines.first()?;
-    if first.version() == Some(VERSION_OF_CALLS) {
+    if first.version() == Some(VERSION_OF_COLLECTIONS) {
         let header = first.parse()?;
-        let history = calls::read(header, lines)?;
+        let history = collections::read(header, lines)?;
         return Ok(match history.tables.model {
             Model::Transactions => AnyHistory::Transactions(version_4::read(&history)?),
-            _ => AnyHistory::Calls(history),
+            _ => AnyHistory::Collections(history),
         });
     }
     if first.version() == Some(VERSION_OF_TRANSACTIONS) {

@@ -48,7 +48,7 @@
 //!   the history. By default it is true if any read returns several values.
 
 mod any;
-mod calls;
+mod collections;
 mod faults;
 mod lines;
 mod operations;
@@ -69,7 +69,7 @@ use crate::{
 };
 
 pub use any::{AnyHistory, read_recorded};
-pub use calls::write_calls;
+pub use collections::write_collections;
 pub use lines::version;
 pub use reader::{HistoryReader, ReadableHistory, read_history, read_what_is_readable};
 pub use registers::write_registers;
@@ -86,7 +86,7 @@ const VERSION_WITHOUT_FAULTS: u64 = 1;
 const VERSION_OF_REGISTERS: u64 = 3;
 
 /// The version of histories of objects whose clients only ask and get an answer.
-const VERSION_OF_CALLS: u64 = 4;
+const VERSION_OF_COLLECTIONS: u64 = 4;
 
 /// The version of histories of transactions.
 const VERSION_OF_TRANSACTIONS: u64 = 5;
@@ -165,7 +165,7 @@ pub enum FormatError {
     },
     /// A transaction of a file of version 4 makes no sense.
     #[error("the history contradicts itself: {0}")]
-    Contradiction(#[from] crate::calls::validation::HistoryError),
+    Contradiction(#[from] crate::collections::validation::HistoryError),
     /// There are fewer faults than the header says.
     #[error(
         "after line {line}: the header announces {announced} fault{} and the file holds {found}; it was cut off, or edited without the header: correct \"faults\"",

@@ -9,11 +9,11 @@ use super::{
 };
 use crate::{
     Judged,
-    calls::{
-        history::{Action as Call, History as Calls, field},
+    claim::Claim,
+    collections::{
+        history::{Action as Call, History as Collections, field},
         transactions::returned,
     },
-    claim::Claim,
     history::{self, Actions, Operation, Status},
     registers::{self, history::Action},
     shown,
@@ -84,7 +84,7 @@ pub(super) fn convert<A: Actions, E>(
 ///
 /// When a key is both a register and a list.
 pub fn from_calls(
-    source: &Calls,
+    source: &Collections,
     claimed: Option<Level>,
     has_details: bool,
 ) -> Result<History, MixedKey> {

@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{
     anomaly::Anomaly,
-    calls::{ANSWERED, ELSEWHERE, RETURNED},
     claim::{Claim, Promise},
+    collections::{ANSWERED, ELSEWHERE, RETURNED},
     explanation::Explanation,
     history::{OpId, Status},
     invariant::Invariant,

@@ -13,12 +13,12 @@ use serde_json::Value as Json;
 
 use super::{History, Level, MixedKey, convert::convert};
 use crate::{
-    calls::{
-        history::{History as Calls, items},
+    claim::Claim,
+    collections::{
+        history::{History as Collections, items},
         transactions::{key_name, returned},
         validation::{HistoryError, check},
     },
-    claim::Claim,
     history::Status,
     numbers::make_numbers_exact,
 };
@@ -31,7 +31,7 @@ fn text(value: &Json) -> String {
 }
 
 /// The transactions of these calls.
-pub(crate) fn read(source: &Calls) -> Result<History, HistoryError> {
+pub(crate) fn read(source: &Collections) -> Result<History, HistoryError> {
     check(source)?;
     let operations = source.operations.iter();
     let steps = operations.flat_map(|operation| items(&operation.action.asked));

@@ -7,7 +7,7 @@ use std::time::Instant;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Outcome,
-    calls::{Action, Call, Model, Operation},
+    collections::{Action, Call, Model, Operation},
     history::Status,
 };
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     AnyJudged, Claim, Invariant, Judged, Outcome, Promise,
-    calls::{Action, Call, History, Model, Operation, Tables, judge},
-    format::{AnyHistory, read_recorded, write_calls},
+    collections::{Action, Call, History, Model, Operation, Tables, judge},
+    format::{AnyHistory, read_recorded, write_collections},
     history::{Data, Header, Status},
 };
 use sibcheck_importers::verify::{HistoryVerdicts, Options, verify};
@@ -85,7 +85,7 @@ pub(super) fn check_any(history: &History, promise: Promise) -> Box<dyn AnyJudge
         return Box::new(Judged { history, verdict });
     }
     let mut file = Vec::new();
-    write_calls(history, &mut file).unwrap();
+    write_collections(history, &mut file).unwrap();
     match verify(&&file[..], &Options::default()).unwrap().found {
         HistoryVerdicts::OneClaim(checked) => checked,
         other => panic!("{other:?}"),
@@ -395,13 +395,13 @@ fn what_is_written_reads_back_as_it_was() {
         for text in [broken, kept] {
             let history = history(model, text);
             let mut file = Vec::new();
-            write_calls(&history, &mut file).unwrap();
-            let AnyHistory::Calls(read) = read_recorded(&file[..]).unwrap() else {
+            write_collections(&history, &mut file).unwrap();
+            let AnyHistory::Collections(read) = read_recorded(&file[..]).unwrap() else {
                 panic!("{model}");
             };
             assert_eq!(read.operations.len(), history.operations.len());
             let mut again = Vec::new();
-            write_calls(&read, &mut again).unwrap();
+            write_collections(&read, &mut again).unwrap();
             assert_eq!(file, again);
             assert_eq!(violated(&read, BOTH), violated(&history, BOTH));
         }

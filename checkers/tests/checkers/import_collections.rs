@@ -2,8 +2,8 @@
 
 use sibcheck_checkers::{
     Claim, Invariant, Outcome, Promise,
-    calls::{Model, judge},
-    format::{AnyHistory, read_recorded, write_calls},
+    collections::{Model, judge},
+    format::{AnyHistory, read_recorded, write_collections},
     history::OpId,
 };
 use sibcheck_importers::import::{ImportError, Options, import};
@@ -12,7 +12,7 @@ use sibcheck_importers::import::{ImportError, Options, import};
 fn found(text: &str, claim: Claim) -> (Model, Outcome, Vec<Invariant>) {
     let import = import(text.as_bytes(), "sample", &Options::default()).unwrap();
     assert_eq!(import.error, None, "{text}");
-    let AnyHistory::Calls(history) = import.history else {
+    let AnyHistory::Collections(history) = import.history else {
         panic!("a history of another object: {text}");
     };
     let promise = Promise {
@@ -170,7 +170,7 @@ fn sets_with_keys_are_checked_one_by_one() {
     assert_eq!(found(&text, Claim::Eventual), lost);
 
     let import = import(text.as_bytes(), "several", &Options::default()).unwrap();
-    let AnyHistory::Calls(mut history) = import.history else {
+    let AnyHistory::Collections(mut history) = import.history else {
         panic!("a history of another object");
     };
     let verdict = judge(&history, Claim::Eventual.into()).unwrap();
@@ -185,8 +185,8 @@ fn sets_with_keys_are_checked_one_by_one() {
     );
     let mut written = Vec::new();
     history.nodes.push("n1".into());
-    write_calls(&history, &mut written).unwrap();
-    let Ok(AnyHistory::Calls(read)) = read_recorded(&written[..]) else {
+    write_collections(&history, &mut written).unwrap();
+    let Ok(AnyHistory::Collections(read)) = read_recorded(&written[..]) else {
         panic!("{}", String::from_utf8(written).unwrap());
     };
     assert_eq!(
@@ -408,7 +408,7 @@ fn the_object_can_be_named() {
     let model = |object: &str| {
         let import = import(events.as_bytes(), "named", &known(object));
         match import.map(|import| import.history) {
-            Ok(AnyHistory::Calls(history)) => Ok(history.tables.model),
+            Ok(AnyHistory::Collections(history)) => Ok(history.tables.model),
             Ok(_) => panic!("a history of another object"),
             Err(error) => Err(error.to_string()),
         }
@@ -513,7 +513,7 @@ fn events_may_span_the_pieces_of_a_long_file() {
         (txt(&events), 0),
     ] {
         let import = import(text.as_bytes(), "long", &Options::default()).unwrap();
-        let AnyHistory::Calls(history) = import.history else {
+        let AnyHistory::Collections(history) = import.history else {
             panic!("a history of another object");
         };
         assert_eq!(history.operations.len(), 30_000);

@@ -94,7 +94,7 @@ fn outcome(import: &ImportedHistory) -> Outcome {
 fn found(bytes: &[u8], options: &Options) -> ImportResult {
     match import(bytes, "sample", options) {
         Ok(ImportedHistory {
-            history: AnyHistory::Calls(history),
+            history: AnyHistory::Collections(history),
             ..
         }) => ImportResult::Of(history.tables.model.name()),
         Ok(ImportedHistory {

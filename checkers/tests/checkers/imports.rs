@@ -417,7 +417,7 @@ proptest! {
                 AnyHistory::Siblings(history) => for claim in Claim::OF_SIBLINGS {
                     let _ = judge(history, claim);
                 },
-            AnyHistory::Calls(_) | AnyHistory::Transactions(_) => {}
+            AnyHistory::Collections(_) | AnyHistory::Transactions(_) => {}
 }
         }
     }

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
-    Claim, Invariant, Outcome, calls,
+    Claim, Invariant, Outcome, collections,
     format::{AnyHistory, read_history, read_recorded},
     history::OpId,
     judge,
@@ -249,10 +249,10 @@ fn the_documents_examples_are_true() {
     };
     let verdict = registers::judge(&history, Budget::default()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Valid);
-    let Ok(AnyHistory::Calls(history)) = read_recorded(json[3].as_bytes()) else {
+    let Ok(AnyHistory::Collections(history)) = read_recorded(json[3].as_bytes()) else {
         panic!("the fourth example is of a set");
     };
-    let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+    let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Valid);
     let Ok(AnyHistory::Transactions(history)) = read_recorded(json[4].as_bytes()) else {
         panic!("the fifth example is of transactions");
@@ -280,8 +280,8 @@ fn verdicts_satisfy_their_schema() {
                 satisfies(&verdict.to_json(&history));
                 continue;
             }
-            AnyHistory::Calls(history) => {
-                let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+            AnyHistory::Collections(history) => {
+                let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
                 satisfies(&verdict.to_json(&history));
                 continue;
             }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    calls::{Action, Call, History, Model, Operation, judge},
+    collections::{Action, Call, History, Model, Operation, judge},
     history::Status,
 };
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use sibcheck_checkers::{
     Invariant,
-    calls::{Action, Call, History, Model, Operation},
+    collections::{Action, Call, History, Model, Operation},
     history::Status,
 };
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    calls::{Action, Call, History, Model, Operation},
+    collections::{Action, Call, History, Model, Operation},
     history::{Data, Status},
 };
 

@@ -6,12 +6,12 @@ mod region_cluster;
 
 pub use region_cluster::RegionCluster;
 
-use sibcheck_checkers::{calls, registers};
+use sibcheck_checkers::{collections, registers};
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, StoreUnderTest},
     plans::Plan,
     runner::{Behaviours, Recorded, drive_store, explore_store},
-    workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
+    workloads::{Collections, Registers, Siblings, siblings::TaggedValue},
 };
 use sibcheck_stores::{transaction_store::TransactionStore, with_store};
 
@@ -23,14 +23,14 @@ pub enum AnyRecorded {
     /// On a store of registers.
     Registers(Recorded<registers::history::Action>),
     /// With transactions.
-    Transactions(Recorded<calls::Action>),
+    Transactions(Recorded<collections::Action>),
 }
 
 /// Calls a function of the runner with the workload and the node type of a store.
 macro_rules! drive {
     ($store:ident, $drive:ident $arguments:tt) => {
         if $store.store.isolation().is_some() {
-            let (recorded, more) = $drive::<Calls, TransactionStore> $arguments;
+            let (recorded, more) = $drive::<Collections, TransactionStore> $arguments;
             (AnyRecorded::Transactions(recorded), more)
         } else {
             with_store!($store.store,
@@ -39,7 +39,7 @@ macro_rules! drive {
                     (AnyRecorded::Siblings(recorded), more)
                 },
                 registers => if $store.store.takes_transactions() {
-                    let (recorded, more) = $drive::<Calls, SimulatedRegionNode> $arguments;
+                    let (recorded, more) = $drive::<Collections, SimulatedRegionNode> $arguments;
                     (AnyRecorded::Transactions(recorded), more)
                 } else {
                     let (recorded, more) = $drive::<Registers, SimulatedRegionNode> $arguments;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use sibcheck_checkers::{
-    AnyJudged, Invariant, Judged, Object, Outcome, Verdict, calls,
+    AnyJudged, Invariant, Judged, Object, Outcome, Verdict, collections,
     history::{Action, History, OpId, Status},
     judged::Operation,
     transactions,
@@ -197,7 +197,8 @@ impl CheckedRun {
         let evidence_steps = steps(&evidence);
         // The steps on the evidence's keys up to its last operation: of all clients, and of its clients only.
         let last = evidence.last().copied();
-        let has_logs = plan.program.as_ref().and_then(Dialect::model) == Some(calls::Model::Kafka);
+        let has_logs =
+            plan.program.as_ref().and_then(Dialect::model) == Some(collections::Model::Kafka);
         let key = |op: &OpId| {
             // A history has all logs as one object, so only the plan tells them apart.
             if has_logs {

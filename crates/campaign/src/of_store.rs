@@ -5,7 +5,7 @@ use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{Plan, Shape},
     runner::Behaviours,
-    workloads::{Calls, Registers, Siblings},
+    workloads::{Collections, Registers, Siblings},
 };
 
 use super::{
@@ -26,7 +26,7 @@ fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
     match recorded {
         AnyRecorded::Siblings(recorded) => check_run::<Siblings>(plan, recorded),
         AnyRecorded::Registers(recorded) => check_run::<Registers>(plan, recorded),
-        AnyRecorded::Transactions(recorded) => check_run::<Calls>(plan, recorded),
+        AnyRecorded::Transactions(recorded) => check_run::<Collections>(plan, recorded),
     }
 }
 

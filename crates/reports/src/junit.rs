@@ -354,7 +354,7 @@ fn add_verification(suite: &mut TestSuite, verification: &Verification) {
         HistoryVerdicts::ByClaim { history, verdicts } => {
             suite.add_test_cases(claims(history, verdicts));
         }
-        HistoryVerdicts::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CollectionsByClaim { history, verdicts } => {
             suite.add_test_cases(claims(history, verdicts));
         }
     }

@@ -301,7 +301,7 @@ fn verify(verified: &VerifyResult) -> Item {
         }
         HistoryVerdicts::Strongest { strongest, .. } => by_claim(strongest.by_claim()),
         HistoryVerdicts::ByClaim { verdicts, .. } => by_claim(verdicts),
-        HistoryVerdicts::CallsByClaim { verdicts, .. } => by_claim(verdicts),
+        HistoryVerdicts::CollectionsByClaim { verdicts, .. } => by_claim(verdicts),
     };
     Item {
         name,

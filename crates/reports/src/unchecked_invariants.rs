@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{AnyJudged, Invariant, Outcome, Promise};
 #[cfg(feature = "command-line")]
-use sibcheck_checkers::{Situation, calls::Model};
+use sibcheck_checkers::{Situation, collections::Model};
 #[cfg(feature = "command-line")]
 use sibcheck_simulator::workloads::{AnySchema, Dialect, siblings::Contexts};
 

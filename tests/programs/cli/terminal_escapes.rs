@@ -14,7 +14,7 @@ use std::{fs, path::Path, process::Output, sync::Arc};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside;
 use sibcheck_checkers::{
-    Claim, History, Judged, Object, Verdict, calls,
+    Claim, History, Judged, Object, Verdict, collections,
     format::{AnyHistory, read_history, read_recorded},
     judge,
     registers::{self, Budget},
@@ -174,8 +174,8 @@ fn no_name_or_value_of_a_history_acts() {
                 let verdict = registers::judge(&history, Budget::default()).unwrap();
                 assert_reported(found(history, verdict), None, &whose);
             }
-            AnyHistory::Calls(history) => {
-                let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+            AnyHistory::Collections(history) => {
+                let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
                 assert_reported(found(history, verdict), None, &whose);
             }
             AnyHistory::Transactions(history) => {

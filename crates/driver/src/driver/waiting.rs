@@ -3,7 +3,7 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use sibcheck_base::time::nanos;
-use sibcheck_checkers::calls::Model;
+use sibcheck_checkers::collections::Model;
 use sibcheck_process::{Process, await_any, now};
 use sibcheck_simulator::{
     nodes::{Grace, Output},

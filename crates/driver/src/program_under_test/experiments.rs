@@ -119,7 +119,7 @@ impl Experiment {
             Self::Restart => at_once(stop),
             // Only a checker can tell whether the reads of calls show a write, and only plans give servers virtual time.
             Self::Kill
-                if shape.workload() == WorkloadName::Calls
+                if shape.workload() == WorkloadName::Collections
                     || subject.capabilities().has_long_runs() && shape.time == Time::Virtual =>
             {
                 at_once(|node| FaultKind::Crash { node })

@@ -42,7 +42,7 @@ use sibcheck_base::{
 use sibcheck_campaign::{
     Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject, check_run, logs::LogViolation,
 };
-use sibcheck_checkers::{Claim, Outcome, calls, history::Status};
+use sibcheck_checkers::{Claim, Outcome, collections, history::Status};
 use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
     facts::Fact,
@@ -356,7 +356,7 @@ impl ProgramUnderTest {
         if self.schedule.steady_for.is_some()
             && plan.claim == Claim::Eventual
             && let Some(history) = (&mut recorded.history as &mut dyn Any).downcast_mut()
-            && calls::excuse_lost_commits(history)
+            && collections::excuse_lost_commits(history)
         {
             recorded.run.facts.note(Fact::LostCommits, true);
         }

@@ -4,7 +4,7 @@ use std::io::BufRead;
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    calls::Model, format::AnyHistory, history::Tombstones, numbers::make_numbers_exact,
+    collections::Model, format::AnyHistory, history::Tombstones, numbers::make_numbers_exact,
     registers::history::History, sequential,
 };
 
@@ -21,7 +21,7 @@ use super::{
     },
     objects::{
         absent::make_absent,
-        calls, conditions, keys,
+        collections, conditions, keys,
         object::{ObjectKind, lacks_values},
         registers,
         replaced::{self, Swaps},
@@ -234,13 +234,13 @@ impl PairedFile {
         let has_sums = self.operations.has_sums
             && matches!(
                 object,
-                ObjectKind::Calls(Model::GCounter | Model::PnCounter)
+                ObjectKind::Collections(Model::GCounter | Model::PnCounter)
             );
         names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
         let has_other_values = self.operations.has_other_values
             && matches!(
                 object,
-                ObjectKind::Registers | ObjectKind::Calls(Model::GSet)
+                ObjectKind::Registers | ObjectKind::Collections(Model::GSet)
             )
             && !self.extras.columns.has(Column::Output);
         names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
@@ -295,7 +295,7 @@ pub(crate) fn interpret(
     });
     let object = match object {
         // Neither fits, and the error should name the odd function, such as a cache's `add`.
-        ObjectKind::Calls(_)
+        ObjectKind::Collections(_)
             if named.is_none() && paired.functions.are_nearer_to_register(object) =>
         {
             ObjectKind::Registers
@@ -325,9 +325,9 @@ pub(crate) fn interpret(
             let is_empty = history.keys.is_empty();
             (AnyHistory::Siblings(history), is_empty)
         }
-        ObjectKind::Calls(model) => {
-            let history = calls::interpret(operations, model, &settings, &mut remarks)?;
-            (AnyHistory::Calls(history), operations.list.is_empty())
+        ObjectKind::Collections(model) => {
+            let history = collections::interpret(operations, model, &settings, &mut remarks)?;
+            (AnyHistory::Collections(history), operations.list.is_empty())
         }
         ObjectKind::Transactions | ObjectKind::Bank => {
             let history = paired.transactions(object == ObjectKind::Bank, &settings, &mut remarks);

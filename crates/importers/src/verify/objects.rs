@@ -3,7 +3,7 @@
 use std::{fmt::Display, sync::Arc};
 
 use sibcheck_checkers::{
-    Claim, History, Judged, Promise, calls, format::AnyHistory, judge, registers, strongest,
+    Claim, History, Judged, Promise, collections, format::AnyHistory, judge, registers, strongest,
     transactions,
 };
 
@@ -15,7 +15,7 @@ pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Histor
     let found = match history {
         AnyHistory::Siblings(history) => siblings(options, history),
         AnyHistory::Registers(history) => registers(options, history),
-        AnyHistory::Calls(history) => calls(options, history),
+        AnyHistory::Collections(history) => calls(options, history),
         AnyHistory::Transactions(history) => isolation(options, history),
     };
     found.map_err(Error::Invalid)
@@ -120,10 +120,10 @@ fn registers(
 }
 
 /// Checks a history of an object whose clients only ask and get an answer.
-fn calls(options: &Options<'_>, history: calls::History) -> Result<HistoryVerdicts, String> {
+fn calls(options: &Options<'_>, history: collections::History) -> Result<HistoryVerdicts, String> {
     if options.strongest {
-        return Ok(HistoryVerdicts::CallsByClaim {
-            verdicts: calls::judge_all_claims(&history).map_err(contradicts)?,
+        return Ok(HistoryVerdicts::CollectionsByClaim {
+            verdicts: collections::judge_all_claims(&history).map_err(contradicts)?,
             history: Arc::new(history),
         });
     }
@@ -138,8 +138,10 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<HistoryVerdic
         let object = history.tables.model;
         let model = match object {
             _ if claim != Claim::Linearizable => "",
-            calls::Model::GCounter | calls::Model::PnCounter => ", or give --model counter",
-            calls::Model::GSet => ", or give --model set",
+            collections::Model::GCounter | collections::Model::PnCounter => {
+                ", or give --model counter"
+            }
+            collections::Model::GSet => ", or give --model set",
             _ => "",
         };
         return Err(format!(
@@ -166,7 +168,7 @@ fn calls(options: &Options<'_>, history: calls::History) -> Result<HistoryVerdic
                 .to_owned(),
         );
     }
-    let verdict = calls::judge(&history, promise).map_err(contradicts)?;
+    let verdict = collections::judge(&history, promise).map_err(contradicts)?;
     let history = Arc::new(history);
     Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
         history,

@@ -3,7 +3,7 @@
 use std::{io, sync::Arc};
 
 use sibcheck_checkers::{
-    AnyJudged, History, Outcome, by_claim::ByClaim, calls, format::FormatError, registers,
+    AnyJudged, History, Outcome, by_claim::ByClaim, collections, format::FormatError, registers,
     strongest::Strongest,
 };
 
@@ -39,11 +39,11 @@ pub enum HistoryVerdicts {
         verdicts: ByClaim<registers::history::Action>,
     },
     /// The verdicts on every claim, for a history of another object.
-    CallsByClaim {
+    CollectionsByClaim {
         /// The history.
-        history: Arc<calls::History>,
+        history: Arc<collections::History>,
         /// The verdicts.
-        verdicts: ByClaim<calls::Action>,
+        verdicts: ByClaim<collections::Action>,
     },
 }
 
@@ -54,7 +54,7 @@ impl HistoryVerdicts {
             Self::OneClaim(checked) => checked.outcome(),
             Self::Strongest { strongest, .. } => strongest.outcome(),
             Self::ByClaim { verdicts, .. } => verdicts.outcome(),
-            Self::CallsByClaim { verdicts, .. } => verdicts.outcome(),
+            Self::CollectionsByClaim { verdicts, .. } => verdicts.outcome(),
         }
     }
 }

@@ -83,7 +83,7 @@ fn write_verification(
         HistoryVerdicts::ByClaim { history, verdicts } => {
             write_claims(out, history, verdicts, others, width)?;
         }
-        HistoryVerdicts::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CollectionsByClaim { history, verdicts } => {
             write_claims(out, history, verdicts, others, width)?;
         }
     }

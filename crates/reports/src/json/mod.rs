@@ -157,7 +157,7 @@ fn verify_report(verification: &Verification) -> objects::VerifyReport {
         HistoryVerdicts::ByClaim { history, verdicts } => {
             (history.operations.len(), verdicts.to_json(history))
         }
-        HistoryVerdicts::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CollectionsByClaim { history, verdicts } => {
             (history.operations.len(), verdicts.to_json(history))
         }
     };

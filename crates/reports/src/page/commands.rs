@@ -204,7 +204,7 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
         HistoryVerdicts::ByClaim { history, verdicts } => {
             (None, proof::by_claim(history, verdicts, at))
         }
-        HistoryVerdicts::CallsByClaim { history, verdicts } => {
+        HistoryVerdicts::CollectionsByClaim { history, verdicts } => {
             (None, proof::by_claim(history, verdicts, at))
         }
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged, calls,
+    AnyJudged, collections,
     history::{Name, OpId, Party, TimeNs},
     shown,
 };
@@ -91,10 +91,10 @@ impl Way {
     /// The way of the value that a violation is about, of a set or a broadcast. `None` for other objects, and if
     /// nodes exchanged no message that shows the value.
     pub fn of(checked: &dyn AnyJudged, violation: usize, trace: &Trace) -> Option<Self> {
-        let history = &checked.of::<calls::Action>()?.history;
+        let history = &checked.of::<collections::Action>()?.history;
         let is_set = matches!(
             history.tables.model,
-            calls::Model::Broadcast | calls::Model::GSet
+            collections::Model::Broadcast | collections::Model::GSet
         );
         if !is_set {
             return None;

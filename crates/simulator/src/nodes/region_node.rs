@@ -1,7 +1,7 @@
 //! Lets the nodes of the store `raft` serve the clients of registers and of transactions in process.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Model;
+use sibcheck_checkers::collections::Model;
 use sibcheck_stores::{
     Change, EffectsOf, Load, RegisterAct, RegisterAnswer, RegisterRequest, RequestId, Setting,
     Store, StoreNode,
@@ -17,7 +17,7 @@ use super::{
 use crate::{
     plans::Plan,
     simulation::Nanos,
-    workloads::{Calls, Registers, Request, calls, registers},
+    workloads::{Collections, Registers, Request, collections, registers},
 };
 
 /// A [`RegionNode`]. Rust cannot tell a type of another crate from those that serve registers by the blanket implementation.
@@ -121,20 +121,20 @@ impl Serves<Registers> for SimulatedRegionNode {
     }
 }
 
-impl Serves<Calls> for SimulatedRegionNode {
+impl Serves<Collections> for SimulatedRegionNode {
     /// Whether the dialect is `store-mixed`, whose clients need whole responses.
     type Recorder = bool;
 
     fn recorder(plan: &Plan) -> bool {
         plan.transactions()
-            .is_some_and(|options| options.messages == calls::Messages::Mixed)
+            .is_some_and(|options| options.messages == collections::Messages::Mixed)
     }
 
     fn behaviour(_: u32) -> Model {
         Model::Transactions
     }
 
-    fn asked(request: Request<Calls>) -> regions::ClientRequest {
+    fn asked(request: Request<Collections>) -> regions::ClientRequest {
         let body = &request.ask.argument;
         let keyed = |operations: &Json| {
             let parts = operations.as_array().into_iter().flatten();
@@ -170,10 +170,10 @@ impl Serves<Calls> for SimulatedRegionNode {
         })
     }
 
-    fn answered(is_mixed: &mut bool, response: Response) -> calls::Reply {
+    fn answered(is_mixed: &mut bool, response: Response) -> collections::Reply {
         match response {
             Response::Register(ServedResponse { answer, basis }) if *is_mixed => {
-                calls::Reply::Answered(match answer {
+                collections::Reply::Answered(match answer {
                     RegisterAnswer::Value(value) => json!({"value": value}),
                     RegisterAnswer::Done => json!({"commit_index": basis.map(|basis| basis.index)}),
                     RegisterAnswer::Each { index, answers } => {
@@ -183,10 +183,12 @@ impl Serves<Calls> for SimulatedRegionNode {
                 })
             }
             Response::Register(answered) => transaction_reply(answered),
-            Response::Decided(regions::Decision::Aborted { .. }) => calls::Reply::Refused,
+            Response::Decided(regions::Decision::Aborted { .. }) => collections::Reply::Refused,
             // Of a response's type, clients need only to know whether it is an error.
-            other => calls::decode_response("", store_messages::encode("", other, &[]).into())
-                .unwrap_or(calls::Reply::Uncertain),
+            other => {
+                collections::decode_response("", store_messages::encode("", other, &[]).into())
+                    .unwrap_or(collections::Reply::Uncertain)
+            }
         }
     }
 }

@@ -13,7 +13,7 @@ use sibcheck_stores::{
 use crate::{
     plans::Plan,
     workloads::{
-        Registers, Request, Siblings, Workload, calls, registers,
+        Registers, Request, Siblings, Workload, collections, registers,
         siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, Reports, TaggedValue},
     },
 };
@@ -206,18 +206,18 @@ pub(super) fn register_reply(response: ServedResponse) -> registers::Reply {
     }
 }
 
-pub(super) fn transaction_reply(response: ServedResponse) -> calls::Reply {
+pub(super) fn transaction_reply(response: ServedResponse) -> collections::Reply {
     let read_value = |answer| match answer {
         RegisterAnswer::Value(value) => value.unwrap_or_default(),
         _ => Json::Null,
     };
     match response.answer {
         RegisterAnswer::Each { answers, .. } => {
-            calls::Reply::Answered(answers.into_iter().map(read_value).collect())
+            collections::Reply::Answered(answers.into_iter().map(read_value).collect())
         }
-        RegisterAnswer::Unavailable => calls::Reply::Refused,
+        RegisterAnswer::Unavailable => collections::Reply::Refused,
         // Clients of transactions send no other requests.
-        _ => calls::Reply::Uncertain,
+        _ => collections::Reply::Uncertain,
     }
 }
 

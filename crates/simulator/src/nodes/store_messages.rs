@@ -12,7 +12,7 @@ use sibcheck_stores::{
 
 use crate::protocol::{ErrorCode, error_body, object};
 
-pub use crate::workloads::calls::STORE_TASK_REQUESTS as TYPES;
+pub use crate::workloads::collections::STORE_TASK_REQUESTS as TYPES;
 
 /// Timestamps that clients choose are below this, so that the oracle can go on counting exactly in any JSON parser.
 const MAX_TIMESTAMP: u64 = 1 << 52;

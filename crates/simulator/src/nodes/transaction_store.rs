@@ -1,7 +1,7 @@
 //! Lets the single-node transactional store serve the clients of transactions in process.
 
 use serde_json::Value as Json;
-use sibcheck_checkers::calls::Model;
+use sibcheck_checkers::collections::Model;
 use sibcheck_stores::transaction_store::{
     TransactionMicroOp, TransactionResponse, TransactionStore,
 };
@@ -10,12 +10,12 @@ use crate::{
     nodes::Serves,
     plans::Plan,
     workloads::{
-        Calls, Request,
-        calls::{Reply, TransactionOptions},
+        Collections, Request,
+        collections::{Reply, TransactionOptions},
     },
 };
 
-impl Serves<Calls> for TransactionStore {
+impl Serves<Collections> for TransactionStore {
     /// Whether keys are lists. A register is the last element of one.
     type Recorder = bool;
 
@@ -28,7 +28,7 @@ impl Serves<Calls> for TransactionStore {
         Model::Transactions
     }
 
-    fn asked(request: Request<Calls>) -> Vec<TransactionMicroOp> {
+    fn asked(request: Request<Collections>) -> Vec<TransactionMicroOp> {
         let operations = request.ask.argument.as_array().into_iter().flatten();
         let step = |operation: &Json| {
             let value = (operation["op"] != "get").then(|| operation["value"].clone());

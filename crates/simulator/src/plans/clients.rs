@@ -6,7 +6,9 @@ use super::{Shape, Step, Stratum, Time};
 use crate::{
     choices::{Choices, narrow},
     simulation::{FaultName, Nanos, Purpose},
-    workloads::{Act, Acts, Dialect, Drawing, PlanValues, Workload, calls::TransactionOptions},
+    workloads::{
+        Act, Acts, Dialect, Drawing, PlanValues, Workload, collections::TransactionOptions,
+    },
 };
 
 /// How many periods the operations of a plan take in real time. Some of them then follow a round of gossip.
@@ -209,7 +211,7 @@ pub(super) fn clients<W: Workload>(
                         },
                     )
                 });
-                if let (true, Act::Calls(act)) = (is_interactive, &mut step.act) {
+                if let (true, Act::Collections(act)) = (is_interactive, &mut step.act) {
                     // Clients spend their time within transactions, so that these overlap.
                     act.pause_ns = Some(Nanos(style.think(choices).0 / 3));
                     step.think_ns = Nanos(step.think_ns.0 / 4);

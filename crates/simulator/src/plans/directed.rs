@@ -1,6 +1,6 @@
 //! Directed plans: situations that a check of a program must reach, and that its few random plans often miss.
 
-use sibcheck_checkers::{Claim, calls::Call};
+use sibcheck_checkers::{Claim, collections::Call};
 
 use super::{
     Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,
@@ -14,7 +14,9 @@ use crate::simulation::Outage;
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultName, Latency, LeaderFault, Link, Nanos},
-    workloads::{Act, Dialect, Schema as _, WorkloadName, calls, registers, siblings, with_words},
+    workloads::{
+        Act, Dialect, Schema as _, WorkloadName, collections, registers, siblings, with_words,
+    },
 };
 
 /// The most operations around an idle period.
@@ -283,7 +285,7 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
         },
         WorkloadName::Registers => |value| registers::Act::Write { value }.into(),
         // Of these, only echoes carry such values.
-        WorkloadName::Calls => |value| calls::Act::of(Call::Echo, value).into(),
+        WorkloadName::Collections => |value| collections::Act::of(Call::Echo, value).into(),
     };
     let kinds = shape.left_out.others_of(Table::Values).into_iter();
     // To a register they are equal to integers.

@@ -12,7 +12,7 @@ use crate::{
         Distribution, Fault, FaultKind, FaultName, Latency, Link, Nanos, NetworkPlan, Purpose,
     },
     workloads::{
-        Act, Dialect, PlanValues, Schema, Workload, calls::TransactionOptions, siblings,
+        Act, Dialect, PlanValues, Schema, Workload, collections::TransactionOptions, siblings,
         with_words, with_workload,
     },
 };
@@ -466,7 +466,7 @@ pub(super) fn expected_length(clients: &[Vec<Step>], network: &NetworkPlan) -> N
     let round_trip = network.client_latency.round_trip();
     // An interactive transaction has about two.
     let pauses = |step: &Step| match step.act {
-        Act::Calls(act) => act.pause_ns.unwrap_or_default().times(2),
+        Act::Collections(act) => act.pause_ns.unwrap_or_default().times(2),
         _ => Nanos::ZERO,
     };
     let length = |steps: &Vec<Step>| {

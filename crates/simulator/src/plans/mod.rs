@@ -92,7 +92,7 @@ use crate::{
     simulation::{Fault, Nanos, NetworkPlan},
     workloads::{
         Dialect, Topology, WorkloadName,
-        calls::{Messages, TransactionOptions},
+        collections::{Messages, TransactionOptions},
     },
 };
 
@@ -321,7 +321,7 @@ impl Step {
     /// Its key, or those of its micro-operations.
     fn keys(&self) -> Vec<u32> {
         match self.act {
-            Act::Calls(act) if act.keys().next().is_some() => act.keys().collect(),
+            Act::Collections(act) if act.keys().next().is_some() => act.keys().collect(),
             _ => vec![self.key],
         }
     }
@@ -329,7 +329,7 @@ impl Step {
     /// Passes each of its keys through `map`, with whether a value is written to it. The key of a transaction is that of its
     /// first micro-operation.
     fn map_keys(&mut self, mut map: impl FnMut(u32, bool) -> u32) {
-        if let Act::Calls(act) = &mut self.act {
+        if let Act::Collections(act) = &mut self.act {
             act.map_keys(&mut map);
             if let Some(first) = act.keys().next() {
                 self.key = first;
@@ -340,7 +340,7 @@ impl Step {
     }
 
     fn is_transaction(&self) -> bool {
-        matches!(self.act, Act::Calls(act) if act.keys().next().is_some())
+        matches!(self.act, Act::Collections(act) if act.keys().next().is_some())
     }
 }
 
@@ -357,7 +357,7 @@ fn transactions_of(store: Option<Store>, program: Option<&Dialect>) -> Option<Tr
 fn workload_of(store: Option<Store>, program: Option<&Dialect>) -> WorkloadName {
     match (program, store) {
         (Some(dialect), _) => dialect.workload(),
-        (None, Some(store)) if store.takes_transactions() => WorkloadName::Calls,
+        (None, Some(store)) if store.takes_transactions() => WorkloadName::Collections,
         (None, Some(store)) if store.has_registers() => WorkloadName::Registers,
         (None, _) => WorkloadName::Siblings,
     }

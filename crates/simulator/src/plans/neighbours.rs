@@ -205,7 +205,7 @@ fn add_late_read(plan: &mut Plan) {
     let act = match step.act {
         Act::Siblings(_) => siblings::Act::Read.into(),
         Act::Registers(_) => registers::Act::Read.into(),
-        Act::Calls(act) => act.as_read().into(),
+        Act::Collections(act) => act.as_read().into(),
     };
     plan.clients.push(vec![Step {
         think_ns: end,

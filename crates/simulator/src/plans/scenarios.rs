@@ -10,7 +10,7 @@ use super::{
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultKind, FaultName, LeaderFault, Nanos, Random},
-    workloads::{Dialect, calls::TransactionOptions, registers},
+    workloads::{Dialect, collections::TransactionOptions, registers},
 };
 
 /// The number of pauses that stall commits. Those after the last operation do not happen.

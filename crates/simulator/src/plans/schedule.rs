@@ -95,7 +95,7 @@ impl Schedule {
                 // What a failover has lost shows only if its key is still read afterwards.
                 _ if plan.faults.iter().any(Fault::hits_leader) => Self::WRITES_PER_KEY,
                 WorkloadName::Siblings => 2,
-                WorkloadName::Registers | WorkloadName::Calls => 1,
+                WorkloadName::Registers | WorkloadName::Collections => 1,
             };
             rotation::rotate_each_key(&mut plan, SERVER_WRITES_PER_KEY[turn as usize].max(least));
         }
@@ -237,7 +237,7 @@ fn connect(plan: &mut Plan, shape: &Shape) {
     let (least, latencies) = REGISTER_TIMEOUT;
     plan.timeout_ns = match plan.workload() {
         WorkloadName::Registers => least.max(given.unwrap_or_default().times(latencies)),
-        WorkloadName::Siblings | WorkloadName::Calls => generate::LONG_TIMEOUT,
+        WorkloadName::Siblings | WorkloadName::Collections => generate::LONG_TIMEOUT,
     };
 }
 

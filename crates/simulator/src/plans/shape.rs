@@ -7,7 +7,7 @@ use sibcheck_stores::Store;
 use crate::{
     simulation::{Distribution, FaultName, Nanos},
     workloads::{
-        Dialect, Schema as _, Topology, Workload, WorkloadName, calls::TransactionOptions,
+        Dialect, Schema as _, Topology, Workload, WorkloadName, collections::TransactionOptions,
         with_words, with_workload,
     },
 };

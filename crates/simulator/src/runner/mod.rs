@@ -43,7 +43,7 @@ use crate::{
     },
     workloads::{
         Act, Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, Request, RetryTarget,
-        RunSetup, Workload, calls,
+        RunSetup, Workload, collections,
     },
 };
 
@@ -807,7 +807,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .on_request_arrival(op, &self.history.operations, &knowledge);
         let step = self.steps.get(op.at());
         let step = step.map(|(client, step)| &self.plan.clients[*client][*step]);
-        if let Some(Act::Calls(calls::Act {
+        if let Some(Act::Collections(collections::Act {
             fault_point: Some(point),
             ..
         })) = step.map(|step| step.act)
@@ -1004,7 +1004,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         };
         let pause = step.and_then(
             |(client, step)| match self.plan.clients[*client][*step].act {
-                Act::Calls(act) => act.pause_ns,
+                Act::Collections(act) => act.pause_ns,
                 _ => None,
             },
         );

@@ -167,7 +167,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 /// The write of one value that an act has, for a client that has seen nothing and for this key.
 fn plain_write(act: Act, key: u32) -> Option<Act> {
     match act {
-        Act::Calls(act) if act.keys().next().is_some() => act.first_write_on(key).map(Act::Calls),
+        Act::Collections(act) if act.keys().next().is_some() => {
+            act.first_write_on(key).map(Act::Collections)
+        }
         _ => act.alone().filter(|act| act.values().len() == 1),
     }
 }

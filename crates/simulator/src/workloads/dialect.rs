@@ -12,12 +12,12 @@ use serde::{
 };
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::{self, Outside};
-use sibcheck_checkers::{Claim, calls::Model};
+use sibcheck_checkers::{Claim, collections::Model};
 use strum::VariantArray;
 
 use super::{
     Act, AnySchema, Schema as _, Workload, WorkloadName,
-    calls::{self, Messages, TransactionOptions},
+    collections::{self, Messages, TransactionOptions},
     registers::{self, Task},
     siblings, with_words,
 };
@@ -42,8 +42,8 @@ pub enum Dialect {
     /// The dialect of one task in building a linearizable store.
     Store(Task),
     /// The dialect of another Maelstrom workload.
-    Calls(Model),
-    /// A dialect of transactions with its usual options. That of [`Messages::Execute`] is among [`Dialect::Calls`].
+    Collections(Model),
+    /// A dialect of transactions with its usual options. That of [`Messages::Execute`] is among [`Dialect::Collections`].
     Transactions(Messages),
     /// `dvv` with deletes and membership changes.
     DvvFull,
@@ -139,7 +139,7 @@ impl<'de> Deserialize<'de> for Dialect {
 }
 
 fn transactions(options: TransactionOptions) -> AnySchema {
-    AnySchema::Calls(Box::new(calls::Schema::of_transactions(options)))
+    AnySchema::Collections(Box::new(collections::Schema::of_transactions(options)))
 }
 
 impl Dialect {
@@ -151,7 +151,7 @@ impl Dialect {
             .filter(|_| options.level() != usual.level());
         match options.messages {
             _ if options != usual => Self::Custom(Arc::new(transactions(options))),
-            Messages::Execute => Self::Calls(Model::Transactions),
+            Messages::Execute => Self::Collections(Model::Transactions),
             messages => Self::Transactions(messages),
         }
     }
@@ -185,7 +185,7 @@ impl Dialect {
     /// Its options, if it is a dialect of transactions.
     pub fn transactions(&self) -> Option<TransactionOptions> {
         match self.words() {
-            AnySchema::Calls(schema) => schema.transactions,
+            AnySchema::Collections(schema) => schema.transactions,
             _ => None,
         }
     }
@@ -205,14 +205,14 @@ impl Dialect {
             Dialect::Store(Task::LeaseReads),
             Dialect::Store(Task::FollowerReads),
             Dialect::Store(Task::OwnWrites),
-            Dialect::Calls(Model::Echo),
-            Dialect::Calls(Model::UniqueIds),
-            Dialect::Calls(Model::Broadcast),
-            Dialect::Calls(Model::GSet),
-            Dialect::Calls(Model::GCounter),
-            Dialect::Calls(Model::PnCounter),
-            Dialect::Calls(Model::Kafka),
-            Dialect::Calls(Model::Transactions),
+            Dialect::Collections(Model::Echo),
+            Dialect::Collections(Model::UniqueIds),
+            Dialect::Collections(Model::Broadcast),
+            Dialect::Collections(Model::GSet),
+            Dialect::Collections(Model::GCounter),
+            Dialect::Collections(Model::PnCounter),
+            Dialect::Collections(Model::Kafka),
+            Dialect::Collections(Model::Transactions),
             Dialect::Transactions(Messages::ListAppend),
             Dialect::Transactions(Messages::RwRegister),
             Dialect::Transactions(Messages::Occ),
@@ -243,7 +243,7 @@ impl Dialect {
             Self::Mv => "mv",
             Self::LinKv => "lin-kv",
             Self::Store(task) => task.name(),
-            Self::Calls(model) => model.name(),
+            Self::Collections(model) => model.name(),
             Self::Transactions(messages) => TransactionOptions::of(*messages).name(),
             Self::DvvFull => siblings::DVV_FULL,
             Self::Custom(schema) => schema.name(),
@@ -274,9 +274,11 @@ impl Dialect {
                 });
                 &SCHEMAS[*task as usize]
             }
-            Self::Calls(model) => {
+            Self::Collections(model) => {
                 static SCHEMAS: LazyLock<[AnySchema; Model::ALL.len()]> = LazyLock::new(|| {
-                    Model::ALL.map(|model| AnySchema::Calls(Box::new(calls::Schema::of(model))))
+                    Model::ALL.map(|model| {
+                        AnySchema::Collections(Box::new(collections::Schema::of(model)))
+                    })
                 });
                 &SCHEMAS[*model as usize]
             }
@@ -298,10 +300,10 @@ impl Dialect {
         self.words().workload()
     }
 
-    /// Returns the data model, if the dialect belongs to the [`Calls`](super::Calls) workload.
+    /// Returns the data model, if the dialect belongs to the [`Collections`](super::Collections) workload.
     pub fn model(&self) -> Option<Model> {
         match self.words() {
-            AnySchema::Calls(schema) => Some(schema.model),
+            AnySchema::Collections(schema) => Some(schema.model),
             _ => None,
         }
     }
@@ -309,7 +311,7 @@ impl Dialect {
     /// Whether it is one of Maelstrom's workloads other than `lin-kv`, which The Store shares.
     pub fn is_maelstrom_workload(&self) -> bool {
         self.transactions().map_or(
-            matches!(self, Self::Calls(_)),
+            matches!(self, Self::Collections(_)),
             TransactionOptions::is_maelstrom,
         )
     }
@@ -403,7 +405,7 @@ impl WorkloadName {
         let mut models = Model::ALL.to_vec();
         models.retain(|model| *model != Model::Transactions);
         if models.iter().any(|model| model.name() == object) {
-            return Ok(Self::Calls);
+            return Ok(Self::Collections);
         }
         let known = keyed.map(Self::object).into_iter();
         let known: Vec<&str> = known.chain(models.into_iter().map(Model::name)).collect();

@@ -13,9 +13,9 @@
 //!
 //! Plans, the runner, nodes, campaigns, corpora and reports do not depend on any of this.
 
-pub mod calls;
 mod clients;
 mod codec;
+pub mod collections;
 mod dialect;
 mod drawing;
 mod glossary;
@@ -28,9 +28,9 @@ pub mod siblings;
 mod topology;
 mod values;
 
-pub use calls::Calls;
 pub use clients::{Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, RunSetup};
 pub use codec::{Codec, Request};
+pub use collections::Collections;
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
 pub use glossary::Field;
@@ -82,7 +82,7 @@ pub trait Workload: Copy + Debug + 'static {
     /// The history as one of calls, which may hold transactions, if it is one.
     fn as_calls(
         _history: &sibcheck_checkers::History<Self::Object>,
-    ) -> Option<&sibcheck_checkers::History<sibcheck_checkers::calls::Action>> {
+    ) -> Option<&sibcheck_checkers::History<sibcheck_checkers::collections::Action>> {
         None
     }
 
@@ -353,7 +353,7 @@ macro_rules! workloads {
 workloads! { $
     Siblings: "siblings";
     Registers: "register";
-    Calls: "Maelstrom workload";
+    Collections: "Maelstrom workload";
 }
 
 pub(crate) use {with_words, with_workload};

@@ -8,12 +8,12 @@ use std::{fmt, time::Duration};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_base::sorting::Order;
-use sibcheck_checkers::calls::Model;
+use sibcheck_checkers::collections::Model;
 use sibcheck_simulator::{
     plans::Shape,
     protocol::ErrorCode,
     with_words,
-    workloads::{Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions},
+    workloads::{Dialect, Schema as _, Topology, Workload as _, collections::TransactionOptions},
 };
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, Program, deviations};
@@ -90,7 +90,7 @@ impl Detection {
         remaining.retain(|dialect| {
             !matches!(
                 dialect,
-                Dialect::Store(_) | Dialect::Calls(Model::PnCounter)
+                Dialect::Store(_) | Dialect::Collections(Model::PnCounter)
             )
         });
         remaining.retain(|dialect| {

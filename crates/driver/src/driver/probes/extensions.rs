@@ -6,7 +6,7 @@
 //! - Retries: it rejects a write that has `client_id` but no `seq`, or the reverse. It need not deduplicate them.
 //! - Quorums: it rejects a read whose `r` is too large. Then R = 1, W = N and R = N, W = 1 are tested.
 
-use sibcheck_simulator::workloads::{Dialect, calls::Messages, registers::Task};
+use sibcheck_simulator::workloads::{Dialect, collections::Messages, registers::Task};
 
 use super::Prober;
 

@@ -1,7 +1,7 @@
 //! The operations of a history of sets, counters, queues, ids, echoes or logs while it is built.
 
 use sibcheck_checkers::{
-    calls::{Action, Call, Operation},
+    collections::{Action, Call, Operation},
     history::{Data, NAMELESS, Status},
     interned::Interned,
     raw_json::Raw,

@@ -1,7 +1,7 @@
 //! What the user can say that a file is about.
 
 use sibcheck_base::names::named;
-use sibcheck_checkers::calls::Model;
+use sibcheck_checkers::collections::Model;
 
 /// What a history is about, where nothing in it tells.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -9,27 +9,27 @@ pub enum DeclaredObject {
     /// Registers.
     Registers,
     /// Another object.
-    Calls(Model),
+    Collections(Model),
 }
 
 impl DeclaredObject {
     /// Everything that the files of other tools can be about.
     pub const ALL: [Self; 8] = [
         Self::Registers,
-        Self::Calls(Model::UniqueIds),
-        Self::Calls(Model::Broadcast),
-        Self::Calls(Model::GSet),
-        Self::Calls(Model::GCounter),
-        Self::Calls(Model::PnCounter),
-        Self::Calls(Model::Kafka),
-        Self::Calls(Model::Queue),
+        Self::Collections(Model::UniqueIds),
+        Self::Collections(Model::Broadcast),
+        Self::Collections(Model::GSet),
+        Self::Collections(Model::GCounter),
+        Self::Collections(Model::PnCounter),
+        Self::Collections(Model::Kafka),
+        Self::Collections(Model::Queue),
     ];
 
     /// The name on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Self::Registers => "register",
-            Self::Calls(model) => model.name(),
+            Self::Collections(model) => model.name(),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Marks the requests that show what is there in the end, in histories of which the recorder has marked none.
 
 use sibcheck_checkers::{
-    calls::{Call, Operation},
+    collections::{Call, Operation},
     history::{Status, TimeNs},
 };
 

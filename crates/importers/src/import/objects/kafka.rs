@@ -15,7 +15,7 @@ use std::fmt::Write as _;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers::{
-    calls::{Call, Operation},
+    collections::{Call, Operation},
     history::{Data, Status, TimeNs},
     interned::NameTable,
     raw_json::{Raw, push_string},

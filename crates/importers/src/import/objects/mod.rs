@@ -2,7 +2,7 @@
 
 pub(crate) mod absent;
 pub(crate) mod call_list;
-pub(crate) mod calls;
+pub(crate) mod collections;
 pub(crate) mod conditions;
 pub(crate) mod described;
 pub(crate) mod finals;

@@ -1,11 +1,11 @@
 //! Decides what a history is about, from the functions and values of all its operations.
 
 use sibcheck_checkers::{
-    calls::Model, format::AnyHistory, history::Action, raw_json::Raw,
+    collections::Model, format::AnyHistory, history::Action, raw_json::Raw,
     registers::history::Action as Register,
 };
 
-use super::{calls, transactions::has_balances};
+use super::{collections, transactions::has_balances};
 use crate::import::{
     DeclaredObject, ImportError, ImportSettings,
     mapping::{
@@ -22,7 +22,7 @@ use crate::import::{
 pub(crate) enum ObjectKind {
     Registers,
     Siblings,
-    Calls(Model),
+    Collections(Model),
     Transactions,
     Bank,
 }
@@ -34,7 +34,7 @@ impl ObjectKind {
         by_header: Option<plain::Object>,
     ) -> Option<Self> {
         Some(match (by_user, by_header) {
-            (Some(DeclaredObject::Calls(model)), _) => Self::Calls(model),
+            (Some(DeclaredObject::Collections(model)), _) => Self::Collections(model),
             (_, Some(plain::Object::Siblings)) => Self::Siblings,
             (Some(DeclaredObject::Registers), _) | (_, Some(plain::Object::Register)) => {
                 Self::Registers
@@ -52,35 +52,38 @@ impl ObjectKind {
                 Self::Registers | Self::Siblings,
                 F::Read | F::Write | F::Delete
             ) | (Self::Registers, F::CompareAndSet | F::Append)
-                | (Self::Calls(M::GSet), F::Add | F::Read)
+                | (Self::Collections(M::GSet), F::Add | F::Read)
                 | (
-                    Self::Calls(M::GCounter | M::PnCounter),
+                    Self::Collections(M::GCounter | M::PnCounter),
                     F::Add | F::Increment | F::Decrement | F::Read
                 )
-                | (Self::Calls(M::Broadcast), F::Broadcast | F::Read)
-                | (Self::Calls(M::UniqueIds), F::Generate)
-                | (Self::Calls(M::Echo), F::Echo)
-                | (Self::Calls(M::Queue), F::Enqueue | F::Dequeue | F::Drain)
+                | (Self::Collections(M::Broadcast), F::Broadcast | F::Read)
+                | (Self::Collections(M::UniqueIds), F::Generate)
+                | (Self::Collections(M::Echo), F::Echo)
                 | (
-                    Self::Calls(M::Kafka),
+                    Self::Collections(M::Queue),
+                    F::Enqueue | F::Dequeue | F::Drain
+                )
+                | (
+                    Self::Collections(M::Kafka),
                     F::Send | F::Poll | F::Txn | F::Assign | F::Subscribe
                 )
                 | (Self::Transactions, F::Txn | F::Read | F::Write | F::Append)
                 | (Self::Bank, F::Transfer | F::Read)
-                | (Self::Calls(_), F::Crash | F::DebugTopicPartitions)
+                | (Self::Collections(_), F::Crash | F::DebugTopicPartitions)
         )
     }
 
     /// Whether a field of events is used, or cannot change its verdict.
     pub(crate) fn uses(self, column: Column) -> bool {
         match column {
-            Column::Key => !matches!(self, Self::Calls(model) if !model.is_keyed()),
+            Column::Key => !matches!(self, Self::Collections(model) if !model.is_keyed()),
             Column::Expected | Column::Replaced | Column::Swapped => self == Self::Registers,
             Column::Final => {
                 self.has(Function::Read) && !matches!(self, Self::Registers | Self::Bank)
             }
             Column::Amount => self.has(Function::Increment),
-            Column::FromStart => self == Self::Calls(Model::Kafka),
+            Column::FromStart => self == Self::Collections(Model::Kafka),
             Column::Tombstone => false,
             other => self == Self::Siblings || !Column::OF_VERSIONS.contains(&other),
         }
@@ -151,7 +154,7 @@ impl Functions {
                     None
                 }
                 Function::Add | Function::Increment | Function::Decrement => {
-                    Some(calls::set_or_counter(operations, settings))
+                    Some(collections::set_or_counter(operations, settings))
                 }
                 Function::Broadcast => Some(Model::Broadcast),
                 Function::Generate => Some(Model::UniqueIds),
@@ -165,7 +168,7 @@ impl Functions {
             })
         });
         if let Some(model) = implied.flatten() {
-            return ObjectKind::Calls(model);
+            return ObjectKind::Collections(model);
         }
         let mut reads = operations
             .list

@@ -20,7 +20,7 @@ use serde::{
 };
 use serde_json::Value as Json;
 use sibcheck_base::{disk_error::DiskError, names::as_text, outside};
-use sibcheck_checkers::{Claim, calls::Call};
+use sibcheck_checkers::{Claim, collections::Call};
 use sibcheck_stores::{Key, Store};
 
 use super::{
@@ -34,7 +34,7 @@ use crate::{
     simulation::{Fault, FaultKind, Nanos, NetworkPlan, Outage},
     workloads::{
         Act, Acts as _, Dialect, Topology, Workload, WorkloadName,
-        calls::{self, Messages, Verb},
+        collections::{self, Messages, Verb},
         siblings::{self, ContextChoice},
         with_workload,
     },
@@ -402,7 +402,7 @@ fn expand_transactions(plan: &mut Plan) {
     let keys = plan.keys.len();
     for step in plan.clients.iter_mut().flatten() {
         let own = step.key as usize;
-        let Act::Calls(act) = step.act else {
+        let Act::Collections(act) = step.act else {
             continue;
         };
         let value = match act.values().first() {
@@ -416,7 +416,7 @@ fn expand_transactions(plan: &mut Plan) {
         if let (Ok(own), Ok(other)) = (own.try_into(), other.try_into())
             && let Some(operations) = fixed_shape(act.call, value, own, other)
         {
-            step.act = calls::Act::transaction(operations.into_iter().collect()).into();
+            step.act = collections::Act::transaction(operations.into_iter().collect()).into();
             step.key = step.keys()[0];
         }
     }

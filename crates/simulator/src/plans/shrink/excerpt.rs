@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     simulation::{Fault, FaultKind, Moment, Nanos, Purpose, Random},
-    workloads::{Act, calls},
+    workloads::{Act, collections},
 };
 
 /// When the excerpt's splits begin: by then there is a leader.
@@ -24,9 +24,9 @@ const SPLIT_TIME: Nanos = Nanos::from_millis(100);
 /// The most operations that are kept besides the evidence and splits.
 const MAX_OTHERS: usize = 4;
 
-fn act(line: &mut TimedLine) -> Option<&mut calls::Act> {
+fn act(line: &mut TimedLine) -> Option<&mut collections::Act> {
     match &mut line.step.act {
-        Act::Calls(act) => Some(act),
+        Act::Collections(act) => Some(act),
         _ => None,
     }
 }
@@ -86,7 +86,7 @@ pub(super) fn excerpt(
         if let Some(point) = act(line)?.fault_point.as_mut()
             && redraws_points
         {
-            point.delay = u32::try_from(random.below(calls::MAX_FAULT_DELAY)).ok()?;
+            point.delay = u32::try_from(random.below(collections::MAX_FAULT_DELAY)).ok()?;
         }
     }
     let faults = &mut script.plan.faults;

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::calls::{Call, Model};
+use sibcheck_checkers::collections::{Call, Model};
 
 use super::{RequestSchema, spec};
 use crate::{

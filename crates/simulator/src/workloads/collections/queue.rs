@@ -2,7 +2,7 @@
 //! dialect.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, Spec};
 

@@ -1,5 +1,5 @@
-//! Objects whose clients only ask and get an answer: echoes, ids, sets, counters and logs, as Maelstrom's workloads
-//! have them.
+//! Collections: sets, counters, queues and logs, as Maelstrom's workloads have them. Its echoes and ids are here too,
+//! since their operations have the same form.
 //!
 //! An operation has a name ([`Call`]), what was asked and what was answered, as JSON:
 //!
@@ -70,10 +70,10 @@ use crate::{
 };
 use history::{field, fields, is_keyed, items, whole};
 
-/// The verdict on such a history.
+/// The verdict on a history of a collection.
 pub type Verdict = verdict::Verdict<Action>;
 
-/// A violated invariant of such a history.
+/// A violated invariant of a collection.
 pub type Violation = verdict::Violation<Action>;
 
 impl Judgeable for Action {

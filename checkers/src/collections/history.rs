@@ -1,4 +1,4 @@
-//! Histories of these objects, as data.
+//! Histories of collections, as data.
 
 use serde_json::Value as Json;
 use strum::{IntoStaticStr, VariantArray};
@@ -193,7 +193,7 @@ impl Actions for Action {
     type Tables = Tables;
 }
 
-/// A history of such an object.
+/// A history of a collection.
 pub type History = history::History<Action>;
 
 impl Model {

@@ -1,7 +1,7 @@
 //! `g-set`: a set that only grows.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, Spec, value};
 

@@ -1,7 +1,7 @@
 //! `broadcast`: messages spread to all nodes. Each node first gets a request that lists its neighbours.
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, Spec, value};
 use crate::workloads::Topology;

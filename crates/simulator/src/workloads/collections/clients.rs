@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant,
-    calls::{Action, Call, History, Model, Tables, judge},
+    collections::{Action, Call, History, Model, Tables, judge},
     history::{self, Data, Header, OpId, Status},
     transactions::{self, Level},
 };
 use sibcheck_stores::Key;
 
 use super::{
-    Act, CallPayload, Calls, Messages, RequestState,
+    Act, CallPayload, Collections, Messages, RequestState,
     micro_ops::Verb,
     mixed::MixedSession,
     spec,
@@ -77,7 +77,7 @@ pub struct Clients {
     timestamps: BTreeSet<(u16, u32)>,
 }
 
-impl workloads::Clients<Calls> for Clients {
+impl workloads::Clients<Collections> for Clients {
     fn new(setup: RunSetup<'_>, model: Model) -> Self {
         let list_commits = Act::of(Call::ListCommittedOffsets, 0).into();
         let transactions = setup.dialect.and_then(Dialect::transactions);
@@ -141,7 +141,7 @@ impl workloads::Clients<Calls> for Clients {
         call: workloads::Call,
         act: Act,
         _log: &[CallOperation],
-    ) -> Invocation<Calls> {
+    ) -> Invocation<Collections> {
         self.begun = call.op.0 + 1;
         if !act.txn.is_empty() {
             return self.transaction(call.client, act, false);
@@ -157,7 +157,7 @@ impl workloads::Clients<Calls> for Clients {
         self.request(call, (act.call, more_keys), &value, false)
     }
 
-    fn final_read(&mut self, call: workloads::Call) -> Invocation<Calls> {
+    fn final_read(&mut self, call: workloads::Call) -> Invocation<Collections> {
         if self.model == Model::Transactions {
             self.stalled_polls.remove(&call.client);
             return self.final_transaction(call);
@@ -254,7 +254,7 @@ impl workloads::Clients<Calls> for Clients {
         call: workloads::Call,
         status: Status,
         log: &[CallOperation],
-    ) -> Option<Invocation<Calls>> {
+    ) -> Option<Invocation<Collections>> {
         let polled = &log.get(call.op.at())?.action;
         if polled.last && polled.call == Call::TxnRead && self.refused == Some(call.op) {
             let retries = self.stalled_polls.entry(call.client).or_default();
@@ -306,7 +306,7 @@ impl workloads::Clients<Calls> for Clients {
     }
 }
 
-impl workloads::ReplicaObserver<Calls> for Clients {}
+impl workloads::ReplicaObserver<Collections> for Clients {}
 
 /// The invariants of the weakest claim that a history violates.
 fn violated(history: &History) -> Vec<Invariant> {
@@ -326,7 +326,7 @@ fn violated(history: &History) -> Vec<Invariant> {
         .collect()
 }
 
-fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Calls> {
+fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Collections> {
     Invocation {
         action: Action {
             call,
@@ -347,7 +347,7 @@ fn ask(conversation: &Conversation) -> CallPayload {
 }
 
 impl Clients {
-    fn final_poll(&self, call: workloads::Call) -> Invocation<Calls> {
+    fn final_poll(&self, call: workloads::Call) -> Invocation<Collections> {
         self.request(
             call,
             (Call::Poll, self.max_poll_extra_keys),
@@ -356,7 +356,7 @@ impl Clients {
         )
     }
 
-    fn final_transaction(&mut self, call: workloads::Call) -> Invocation<Calls> {
+    fn final_transaction(&mut self, call: workloads::Call) -> Invocation<Collections> {
         let read = u16::try_from(call.key).map(|key| (Verb::Read, key));
         self.transaction(
             call.client,
@@ -376,7 +376,7 @@ impl Clients {
             ..
         }: Act,
         last: bool,
-    ) -> Invocation<Calls> {
+    ) -> Invocation<Collections> {
         let operations = steps.iter().filter_map(|(verb, key)| {
             let (name, written) = (
                 self.keys.get(usize::from(key))?.as_str(),
@@ -426,7 +426,7 @@ impl Clients {
         (call, more_keys): (Call, u8),
         value: &Json,
         last: bool,
-    ) -> Invocation<Calls> {
+    ) -> Invocation<Collections> {
         let spec = spec(self.model);
         let no_offsets = BTreeMap::new();
         let key = self.keys.get(caller.key as usize).map_or("", Key::as_str);

@@ -1,7 +1,7 @@
 //! `echo`: a node returns what it receives.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, RequestState, Spec};
 

@@ -1,7 +1,7 @@
 //! `kafka`: logs of messages. Clients append to them, poll them from their last offset, and commit offsets.
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, RequestState, Spec};
 

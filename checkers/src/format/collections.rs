@@ -7,7 +7,7 @@
 //! ```
 //!
 //! - Where there are several sets, counters or queues, each operation names its `key`.
-//! - The module [`calls`](crate::calls) lists the objects with their calls.
+//! - The module [`collections`](crate::collections) lists the objects with their calls.
 //! - Names, times, status, faults and expected verdicts have the same form as in a history of siblings.
 //! - The object `transactions` is read as a history of [`transactions`](crate::transactions).
 
@@ -16,7 +16,7 @@ use std::io::{self, BufRead, Write};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    FormatError, Names, VERSION_OF_CALLS,
+    FormatError, Names, VERSION_OF_COLLECTIONS,
     lines::{ByName, ExpectLine},
     operations::{LineFormat, Operations},
     reader::read_faults,
@@ -24,8 +24,8 @@ use super::{
     writer::{line, write_faults},
 };
 use crate::{
-    calls::history::{Action, Call, History, Model, Operation, Tables, is_keyed},
     claim::Claim,
+    collections::history::{Action, Call, History, Model, Operation, Tables, is_keyed},
     history::{Data, Header, Name, OpId, Status, TimeNs},
     interned::Interned,
 };
@@ -72,14 +72,14 @@ struct OperationLine {
 /// # Errors
 ///
 /// When the writer fails, or an operation or a fault refers to a name that the history does not have.
-pub fn write_calls(history: &History, writer: &mut dyn Write) -> io::Result<()> {
+pub fn write_collections(history: &History, writer: &mut dyn Write) -> io::Result<()> {
     let nameless = || {
         let problem = "an operation refers to a client or node without a name";
         io::Error::new(io::ErrorKind::InvalidInput, problem)
     };
     let header = &history.header;
     let first = HeaderLine {
-        sibcheck_history: VERSION_OF_CALLS,
+        sibcheck_history: VERSION_OF_COLLECTIONS,
         object: ByName(history.tables.model),
         origin: header.origin.clone(),
         claim: header.claim.map(ByName),

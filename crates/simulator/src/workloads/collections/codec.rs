@@ -1,13 +1,13 @@
-//! The codec for the dialects of [`Calls`].
+//! The codec for the dialects of [`Collections`].
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{
-    calls::{Call, Model, has_results},
+    collections::{Call, Model, has_results},
     numbers::make_numbers_exact,
 };
 use sibcheck_clocks::Actor;
 
-use super::{CallPayload, Calls, Reply, Schema, kafka, mixed, spec, store_tasks};
+use super::{CallPayload, Collections, Reply, Schema, kafka, mixed, spec, store_tasks};
 use crate::{
     protocol::{ErrorCode, message_type, object},
     workloads::{self, Request},
@@ -28,7 +28,7 @@ impl Codec {
     }
 }
 
-impl<'p> workloads::Codec<'p, Calls> for Codec {
+impl<'p> workloads::Codec<'p, Collections> for Codec {
     type Question = CallPayload;
 
     fn new(schema: &'p Schema, _nodes: &[Actor], _clients: usize, values: &'p [Json]) -> Self {
@@ -55,7 +55,7 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         known.unwrap_or_else(|| self.schema.kind(sent.call))
     }
 
-    fn ask(&mut self, request: &Request<Calls>) -> (Map<String, Json>, CallPayload) {
+    fn ask(&mut self, request: &Request<Collections>) -> (Map<String, Json>, CallPayload) {
         let CallPayload { call, argument } = &request.ask;
         if let Some(description) = &self.schema.description {
             let body = description.encode(*call, argument, request.client.as_str());

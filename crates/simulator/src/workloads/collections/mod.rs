@@ -2,7 +2,7 @@
 //! building a store.
 //!
 //! Each has one file here (a `Spec`): its requests with their fields, weights and arguments. Its invariants are in a
-//! file of `sibcheck_checkers::calls`. Everything else is in this folder, once for all of them.
+//! file of `sibcheck_checkers::collections`. Everything else is in this folder, once for all of them.
 
 mod act;
 mod broadcast;
@@ -40,7 +40,7 @@ use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{
     Claim, History,
-    calls::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
+    collections::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
     transactions::Level,
 };
 use sibcheck_stores::Key;
@@ -49,7 +49,7 @@ use super::{Script, Topology, Workload};
 
 /// The workloads of plain requests and responses: echoes, ids, collections, counters, logs and transactions.
 #[derive(Clone, Copy, Debug)]
-pub struct Calls;
+pub struct Collections;
 
 /// The content of a client's request.
 #[derive(Clone, PartialEq)]
@@ -165,7 +165,7 @@ impl Spec {
 /// The schema of in-process stores.
 const IN_PROCESS: Schema = Schema::of(Model::Transactions);
 
-impl Workload for Calls {
+impl Workload for Collections {
     type Object = Action;
     type Act = Act;
     type Ask = CallPayload;

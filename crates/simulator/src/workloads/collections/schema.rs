@@ -4,14 +4,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers::{
     Claim,
-    calls::{Call, Model},
+    collections::{Call, Model},
 };
 use sibcheck_clocks::Actor;
 use sibcheck_stores::Key;
 
 use super::{
-    Act, Calls, Description, Messages, RequestSchema, TransactionOptions, broadcast::neighbours,
-    spec, store_tasks,
+    Act, Collections, Description, Messages, RequestSchema, TransactionOptions,
+    broadcast::neighbours, spec, store_tasks,
 };
 use crate::{
     protocol::{message_type, object},
@@ -149,7 +149,7 @@ impl crate::workloads::Schema<Act> for Schema {
     }
 
     fn demanded(&self, nodes: u32) -> Claim {
-        let claims = Calls::claims_of(self, nodes);
+        let claims = Collections::claims_of(self, nodes);
         claims.first().copied().unwrap_or(Claim::Eventual)
     }
 

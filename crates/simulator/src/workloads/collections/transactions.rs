@@ -1,7 +1,7 @@
 //! `transactions`: each reads and writes several keys atomically.
 
 use serde_json::json;
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{Act, Messages, RequestSchema, Spec, TransactionOptions, micro_ops::Verb};
 use crate::{simulation::Nanos, workloads::Script};

@@ -14,7 +14,7 @@
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    calls::{Call, History, Model, Tables},
+    collections::{Call, History, Model, Tables},
     ending::{Ending, Rejection},
     history::{Clock, Data, Header, Status},
     raw_json::Raw,

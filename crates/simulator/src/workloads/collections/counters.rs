@@ -1,7 +1,7 @@
 //! `g-counter` and `pn-counter`: a sum to which clients add numbers, negative ones only in the second.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, Spec, g_set, value};
 

@@ -1,10 +1,10 @@
 //! What a client does in one step, and the weight of each request.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
-use sibcheck_checkers::{Claim, calls::Call, transactions::Interface};
+use sibcheck_checkers::{Claim, collections::Call, transactions::Interface};
 
 use super::{
-    Calls, Messages, Schema, Spec, TransactionOptions,
+    Collections, Messages, Schema, Spec, TransactionOptions,
     micro_ops::{MicroOps, Verb},
     mixed, spec,
 };
@@ -252,7 +252,7 @@ fn draw_transaction(
     act
 }
 
-impl Drawing<Calls> for Mix {
+impl Drawing<Collections> for Mix {
     fn draw(choices: &mut impl Choices) -> Self {
         let mut weight = |low, high| choices.between(Purpose::Shape, low, high);
         Self {

@@ -1,7 +1,7 @@
 //! `unique-ids`: nodes generate ids that must be unique.
 
 use serde_json::json;
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers::collections::Call;
 
 use super::{RequestSchema, Spec};
 

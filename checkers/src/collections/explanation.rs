@@ -195,7 +195,7 @@ impl Object for Action {
     }
 
     fn write_history(history: &History, writer: &mut dyn Write) -> io::Result<()> {
-        crate::format::write_calls(history, writer)
+        crate::format::write_collections(history, writer)
     }
 }
 
