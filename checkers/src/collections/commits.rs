@@ -62,7 +62,7 @@ fn check_final_lists(history: &History, committed: &Commits<'_>, results: &mut T
         let action = &operation.action;
         let node = is_per_node.then_some(operation.node);
         if action.call == Call::CommitOffsets {
-            for (key, offset) in fields(&action.asked) {
+            for (key, offset) in fields(&action.request) {
                 acknowledged.entry((node, key)).or_default().push(
                     op,
                     operation,
@@ -73,8 +73,8 @@ fn check_final_lists(history: &History, committed: &Commits<'_>, results: &mut T
         if action.call != Call::ListCommittedOffsets || !action.last {
             continue;
         }
-        for key in items(&action.asked).iter().filter_map(Json::as_str) {
-            let listed = field(&action.answered, key).and_then(Json::as_u64);
+        for key in items(&action.request).iter().filter_map(Json::as_str) {
+            let listed = field(&action.response, key).and_then(Json::as_u64);
             let listed = listed.unwrap_or(0);
             let over = sources(committed, key, listed)
                 .filter_map(Tries::over)
@@ -105,7 +105,7 @@ fn committed(history: &History) -> Commits<'_> {
     let mut committed = Commits::default();
     for (op, operation) in history.numbered() {
         if operation.action.call == Call::CommitOffsets {
-            for (key, offset) in fields(&operation.action.asked) {
+            for (key, offset) in fields(&operation.action.request) {
                 let offset = (key, offset.as_u64().unwrap_or(0));
                 committed.entry(offset).or_default().push(op, operation);
             }
@@ -126,16 +126,16 @@ fn check_lists(history: &History, committed: &Commits<'_>, results: &mut TestRes
         if action.call != Call::ListCommittedOffsets {
             continue;
         }
-        let returned = fields(&action.answered);
+        let returned = fields(&action.response);
         let returned = returned.map(|(key, offset)| (key, offset.as_u64().unwrap_or(0)));
         // A log that is left out has no committed offset. Maelstrom's clients then begin anew.
         let requested = if results.has_regular_reads() {
-            items(&action.asked)
+            items(&action.request)
         } else {
             &[]
         };
         let requested = requested.iter().filter_map(Json::as_str);
-        let left_out = requested.filter(|key| field(&action.answered, key).is_none());
+        let left_out = requested.filter(|key| field(&action.response, key).is_none());
         let left_out = left_out.filter(|key| listed.contains_key(&(operation.node, *key)));
         let left_out: Vec<_> = left_out.map(|key| (key, 0)).collect();
         for (key, offset) in returned.chain(left_out) {

@@ -153,11 +153,11 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
             (op, operation, Sum::from(number))
         })
     };
-    let adds = numbered(Call::Add, |add| &add.action.asked);
+    let adds = numbered(Call::Add, |add| &add.action.request);
     let adds: Vec<OperationWithNumber<'_>> = adds
         .filter(|(_, add, _)| add.status != Status::Fail)
         .collect();
-    let reads = numbered(Call::Read, |read| &read.action.answered);
+    let reads = numbered(Call::Read, |read| &read.action.response);
     let reads: Vec<OperationWithNumber<'_>> = reads
         .filter(|(_, read, _)| read.status == Status::Ok)
         .collect();

@@ -11,8 +11,8 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
         if operation.status != Status::Ok || action.call != Call::Echo {
             continue;
         }
-        let altered = action.asked != action.answered && {
-            let [request, response] = [&action.asked, &action.answered].map(|data| {
+        let altered = action.request != action.response && {
+            let [request, response] = [&action.request, &action.response].map(|data| {
                 let mut json = data.to_json();
                 make_numbers_exact(&mut json);
                 json

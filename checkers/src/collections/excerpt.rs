@@ -11,7 +11,7 @@ const MAX_NAMED: usize = 3;
 /// The response of an operation in the proof of a finding; `None` if the usual form will do.
 pub(super) fn response(history: &History, finding: &Finding, op: OpId) -> Option<String> {
     let action = &history.operations[op.at()].action;
-    if !shown::is_long(&action.answered.text()) {
+    if !shown::is_long(&action.response.text()) {
         return None;
     }
     let (offset, element) = named(history, finding);
@@ -30,7 +30,7 @@ pub(super) fn response(history: &History, finding: &Finding, op: OpId) -> Option
         let named: Vec<_> = (0..list.len()).filter(is_named).take(MAX_NAMED).collect();
         around(list, &named)
     };
-    match action.answered.to_json() {
+    match action.response.to_json() {
         Json::Array(list)
             if element
                 .as_ref()
@@ -63,11 +63,11 @@ fn named(history: &History, finding: &Finding) -> (Option<u64>, Option<Json>) {
         | Finding::Missing { write, .. }
         | Finding::Vanished { write, .. } => {
             let write = &history.operations[write.at()].action;
-            let mut request = write.asked.to_json();
+            let mut request = write.request.to_json();
             match write.call {
                 Call::Send => {
                     let offset = match finding {
-                        Finding::Missing { .. } => write.answered.as_u64(),
+                        Finding::Missing { .. } => write.response.as_u64(),
                         _ => None,
                     };
                     (offset, request.get_mut("msg").map(Json::take))

@@ -5,8 +5,8 @@ use crate::{history::OpId, shown};
 
 /// What the answers that prove a finding should have been, by operation: what follows "it should".
 pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, String)> {
-    let requested = |op: OpId| shown::value(&history.operations[op.at()].action.asked);
-    let returned = |op: OpId| shown::value(&history.operations[op.at()].action.answered);
+    let requested = |op: OpId| shown::value(&history.operations[op.at()].action.request);
+    let returned = |op: OpId| shown::value(&history.operations[op.at()].action.response);
     let (op, expectation) = match *finding {
         Finding::Altered { op } => (op, format!("be {}", requested(op))),
         Finding::GivenTwice { ops: [_, second] } => (second, "be another id".to_owned()),

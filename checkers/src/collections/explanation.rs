@@ -109,23 +109,23 @@ impl Object for Action {
         let operation = &history.operations[op.at()];
         let Action {
             call,
-            asked,
-            answered,
+            request,
+            response,
             ..
         } = &operation.action;
         let value = |data| {
             let value = shown::value(data);
             format!(" {value}")
         };
-        let request_text = if asked.is_null() && *call != Call::Echo {
+        let request_text = if request.is_null() && *call != Call::Echo {
             call.to_string()
         } else {
-            format!("{call}{}", value(asked))
+            format!("{call}{}", value(request))
         };
         let response_text = match operation.status {
-            Status::Ok if answered.is_null() && *call == Call::Dequeue => "nothing".to_owned(),
-            Status::Ok if answered.is_null() && call.is_write() => "ok".to_owned(),
-            Status::Ok => format!("ok{}", value(answered)),
+            Status::Ok if response.is_null() && *call == Call::Dequeue => "nothing".to_owned(),
+            Status::Ok if response.is_null() && call.is_write() => "ok".to_owned(),
+            Status::Ok => format!("ok{}", value(response)),
             Status::Fail => "failed".to_owned(),
             Status::Info => "unknown".to_owned(),
         };
@@ -167,9 +167,9 @@ impl Object for Action {
             }
             let something = match history.tables.model {
                 Model::GCounter | Model::PnCounter => {
-                    super::whole(&operation.action.answered) != Some(0)
+                    super::whole(&operation.action.response) != Some(0)
                 }
-                Model::Kafka => crate::raw_json::Raw(&operation.action.answered.text())
+                Model::Kafka => crate::raw_json::Raw(&operation.action.response.text())
                     .fields()
                     .next()
                     .is_some(),

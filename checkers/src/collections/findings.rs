@@ -230,23 +230,23 @@ impl Explainer<'_> {
     /// `broadcast of 7`
     fn request(&self, op: OpId) -> String {
         let action = &self.0.operations[op.at()].action;
-        format!("{} of {}", action.call, shown::value(&action.asked))
+        format!("{} of {}", action.call, shown::value(&action.request))
     }
 
     fn returned(&self, op: OpId) -> String {
-        shown::value(&self.0.operations[op.at()].action.answered)
+        shown::value(&self.0.operations[op.at()].action.response)
     }
 }
 
 /// An operation as part of a sentence: `the add of 3 by c1 at 5 ns`.
 pub(super) fn describe(history: &History, op: OpId) -> String {
     let operation = &history.operations[op.at()];
-    let Action { call, asked, .. } = &operation.action;
+    let Action { call, request, .. } = &operation.action;
     let of = match call {
         // Other tools do not always record where a poll was to begin.
-        Call::Poll if super::fields(asked).next().is_none() => String::new(),
-        _ if asked.is_null() => String::new(),
-        _ => format!(" of {}", shown::value(asked)),
+        Call::Poll if super::fields(request).next().is_none() => String::new(),
+        _ if request.is_null() => String::new(),
+        _ => format!(" of {}", shown::value(request)),
     };
     let client = shown::client(history.client_name(operation.client));
     let node = history.nodes.get(operation.node as usize);

@@ -175,9 +175,9 @@ pub struct Action {
     /// What was requested.
     pub call: Call,
     /// The argument; null if there is none.
-    pub asked: Data,
+    pub request: Data,
     /// The content of the answer; null if there is none, or no answer.
-    pub answered: Data,
+    pub response: Data,
     /// True for the requests made after all faults had healed and the cluster had settled.
     pub last: bool,
 }

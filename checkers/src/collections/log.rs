@@ -220,7 +220,7 @@ impl Log {
         all.all[message.number as usize].is_sent = true;
         if let Some(completed) = operation.acknowledged() {
             self.items
-                .push((operation.action.answered.as_u64().unwrap_or(0), place));
+                .push((operation.action.response.as_u64().unwrap_or(0), place));
             self.observe((op, completed), None, all);
         }
     }
@@ -570,7 +570,7 @@ impl Log {
         let sent = &self.messages[missing.message].sent.all;
         let of_offset = |op: &&OpId| {
             let operation = &history.operations[op.at()];
-            operation.action.answered.as_u64() == Some(missing.at)
+            operation.action.response.as_u64() == Some(missing.at)
         };
         let write = sent.iter().find(of_offset).or(sent.first());
         let write = write.copied().unwrap_or(missing.observed_by);

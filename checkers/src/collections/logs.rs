@@ -131,7 +131,7 @@ impl LogObservations {
         for (op, operation) in history.numbered() {
             match (operation.action.call, operation.acknowledged()) {
                 (Call::Send, _) => {
-                    let request = operation.action.asked.text();
+                    let request = operation.action.request.text();
                     let [key, text] = ["key", "msg"].map(|wanted| {
                         let field = Raw(&request).fields().find(|(name, _)| name == wanted);
                         field.map_or(Raw::NULL, |(_, value)| value)
@@ -148,8 +148,8 @@ impl LogObservations {
     }
 
     fn poll(&mut self, (op, operation): (OpId, &Operation), completed: u64) {
-        let request = operation.action.asked.text();
-        let response = operation.action.answered.text();
+        let request = operation.action.request.text();
+        let response = operation.action.response.text();
         let mut request: BTreeMap<_, _> = Raw(&request).fields().collect();
         let final_at = operation.action.last.then_some(operation.node);
         if let Some(node) = final_at {

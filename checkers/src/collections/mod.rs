@@ -1,9 +1,9 @@
 //! Collections: sets, counters, queues and logs, as Maelstrom's workloads have them. Its echoes and ids are here too,
 //! since their operations have the same form.
 //!
-//! An operation has a name ([`Call`]), what was asked and what was answered, as JSON:
+//! An operation has a name ([`Call`]), a request and a response, as JSON:
 //!
-//! | object | call | asked | answered |
+//! | object | call | request | response |
 //! | --- | --- | --- | --- |
 //! | `echo` | `echo` | any | the same |
 //! | `unique-ids` | `generate` | | an id: any |

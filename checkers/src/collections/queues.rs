@@ -31,7 +31,7 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
     let mut elements: Vec<Element> = Vec::new();
     for (op, operation) in history.numbered() {
         if operation.action.call == Call::Enqueue {
-            let number = names.number(&operation.action.asked.to_json()) as usize;
+            let number = names.number(&operation.action.request.to_json()) as usize;
             if number == elements.len() {
                 elements.push(Element::default());
             }
@@ -54,7 +54,7 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
         let Some(completed) = operation.acknowledged() else {
             continue;
         };
-        let taken = &operation.action.answered;
+        let taken = &operation.action.response;
         if taken.is_null() {
             let found = operation.action.last.then_some((operation.invoked, op));
             empty = empty.max(found);

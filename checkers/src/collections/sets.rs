@@ -257,7 +257,7 @@ fn answered<'h>(
         if operation.action.call != Call::Read {
             continue;
         }
-        let returned = items(&operation.action.answered).iter();
+        let returned = items(&operation.action.response).iter();
         let mut known = Vec::with_capacity(returned.len());
         for json in returned {
             let element = names.find(json);
@@ -295,7 +295,7 @@ fn sent(history: &History, names: &mut Identities) -> Vec<Element> {
         if !matches!(operation.action.call, Call::Add | Call::Broadcast) {
             continue;
         }
-        let number = names.number(&operation.action.asked.to_json()) as usize;
+        let number = names.number(&operation.action.request.to_json()) as usize;
         if number == elements.len() {
             elements.push(Element {
                 sent: Tries::default(),
@@ -345,5 +345,5 @@ fn count(
 
 /// Used by the situations: whether an answered read returned something.
 pub(super) fn returned_something(operation: &Operation) -> bool {
-    operation.status == Status::Ok && !items(&operation.action.answered).is_empty()
+    operation.status == Status::Ok && !items(&operation.action.response).is_empty()
 }

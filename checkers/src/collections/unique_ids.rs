@@ -14,7 +14,7 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
         if operation.status != Status::Ok || action.call != Call::Generate {
             continue;
         }
-        let id = ids.number(&action.answered.to_json()) as usize;
+        let id = ids.number(&action.response.to_json()) as usize;
         let first = given.get(id).copied();
         if first.is_none() {
             given.push(op);

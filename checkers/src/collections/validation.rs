@@ -46,8 +46,8 @@ pub(crate) fn check(history: &History) -> Result<(), HistoryError> {
 fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
     let Action {
         call,
-        asked,
-        answered,
+        request,
+        response,
         ..
     } = &operation.action;
     let counts = matches!(history.tables.model, Model::GCounter | Model::PnCounter);
@@ -64,25 +64,27 @@ fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
     let is_whole = |data: &Data| whole(data).is_some();
     let of_offsets = |data: &Data| logs::is_map(data, |offset| offset.as_u64().is_some());
     match call {
-        Call::Add if counts && !is_whole(asked) => Some("it adds something that is not an integer"),
-        Call::Read if ok && counts && !is_whole(answered) => Some("it did not return an integer"),
-        Call::Read if ok && !counts && !is_list(answered) => Some("it returned no list"),
-        Call::Enqueue if asked.is_null() => {
+        Call::Add if counts && !is_whole(request) => {
+            Some("it adds something that is not an integer")
+        }
+        Call::Read if ok && counts && !is_whole(response) => Some("it did not return an integer"),
+        Call::Read if ok && !counts && !is_list(response) => Some("it returned no list"),
+        Call::Enqueue if request.is_null() => {
             Some("it enqueues null, which stands for an empty queue")
         }
-        Call::Send if Raw(&asked.text()).fields().count() != 2 => {
+        Call::Send if Raw(&request.text()).fields().count() != 2 => {
             Some("it has no \"key\" and \"msg\"")
         }
-        Call::Send if ok && answered.as_u64().is_none() => Some("it returned no offset"),
-        Call::Poll | Call::CommitOffsets if !of_offsets(asked) => Some("it names no offsets"),
-        Call::ListCommittedOffsets if ok && !of_offsets(answered) => Some("it returned no offsets"),
-        Call::TxnExecute | Call::TxnRead if !transactions::is_transaction(asked) => {
+        Call::Send if ok && response.as_u64().is_none() => Some("it returned no offset"),
+        Call::Poll | Call::CommitOffsets if !of_offsets(request) => Some("it names no offsets"),
+        Call::ListCommittedOffsets if ok && !of_offsets(response) => Some("it returned no offsets"),
+        Call::TxnExecute | Call::TxnRead if !transactions::is_transaction(request) => {
             Some("it has no list of operations, each with \"op\" (put, get or delete) and \"key\"")
         }
-        Call::Poll if ok && !logs::is_answer(answered) => {
+        Call::Poll if ok && !logs::is_answer(response) => {
             Some("it returned no lists of offsets with their messages")
         }
-        Call::TxnExecute | Call::TxnRead if ok && !transactions::is_answer(asked, answered) => {
+        Call::TxnExecute | Call::TxnRead if ok && !transactions::is_answer(request, response) => {
             Some("it returned no result for each operation, or for each get")
         }
         _ => None,

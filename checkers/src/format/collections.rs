@@ -92,8 +92,8 @@ pub fn write_collections(history: &History, writer: &mut dyn Write) -> io::Resul
     for (op, operation) in history.numbered() {
         let Action {
             call,
-            asked,
-            answered,
+            request,
+            response,
             last,
         } = operation.action.clone();
         let name = |of: &[Name], at: u32| of.get(at as usize).cloned().ok_or_else(nameless);
@@ -106,8 +106,8 @@ pub fn write_collections(history: &History, writer: &mut dyn Write) -> io::Resul
             status: operation.status,
             call: ByName(call),
             key: is_keyed(history).then(|| history.key_name(operation.key).clone()),
-            request: asked,
-            response: answered,
+            request,
+            response,
             last,
         };
         line(writer, &operation_line)?;
@@ -161,8 +161,8 @@ impl LineFormat for Action {
             status: read.status,
             action: Self {
                 call: read.call.0,
-                asked: pack(read.request),
-                answered: pack(read.response),
+                request: pack(read.request),
+                response: pack(read.response),
                 last: read.last,
             },
         })

@@ -91,22 +91,22 @@ pub fn from_calls(
     let mut details = BTreeMap::new();
     let mut history = convert(source, |builder, op, operation| {
         let Call {
-            asked,
-            answered,
+            request,
+            response,
             last,
             ..
         } = &operation.action;
-        let micro_ops = asked.to_json();
+        let micro_ops = request.to_json();
         let steps = micro_ops.as_array().map_or(&[][..], Vec::as_slice);
-        let is_mismatched = field(answered, MISMATCHED).is_some();
+        let is_mismatched = field(response, MISMATCHED).is_some();
         if has_details {
-            let results = answered.to_json();
+            let results = response.to_json();
             details.extend(
                 Details::of(steps, results.as_array().map_or(&[], Vec::as_slice))
                     .map(|found| (op.0, found)),
             );
         }
-        let mut results = returned(steps, answered, Json::is_array).into_iter();
+        let mut results = returned(steps, response, Json::is_array).into_iter();
         for step in steps {
             let key = step["key"].as_str().unwrap_or_default();
             let value = step["value"].to_string();

@@ -34,12 +34,12 @@ fn text(value: &Json) -> String {
 pub(crate) fn read(source: &Collections) -> Result<History, HistoryError> {
     check(source)?;
     let operations = source.operations.iter();
-    let steps = operations.flat_map(|operation| items(&operation.action.asked));
+    let steps = operations.flat_map(|operation| items(&operation.action.request));
     let written: BTreeSet<_> = steps.map(|step| text(&step["value"])).collect();
     let history = convert(source, |builder, _, operation| {
-        let steps = items(&operation.action.asked);
+        let steps = items(&operation.action.request);
         let is_written = |value: &Json| written.contains(&text(value));
-        let mut results = returned(steps, &operation.action.answered, is_written).into_iter();
+        let mut results = returned(steps, &operation.action.response, is_written).into_iter();
         for step in steps {
             let key = &key_name(&step["key"]);
             match step["op"].as_str() {

@@ -87,8 +87,8 @@ fn long_histories_are_checked() {
             status: Status::Ok,
             action: Action {
                 call,
-                asked: request.into(),
-                answered: response.into(),
+                request: request.into(),
+                response: response.into(),
                 last: at == operations,
             },
         });

@@ -53,8 +53,8 @@ pub(super) fn history(model: Model, text: &str) -> History {
             },
             action: Action {
                 call: call.parse().unwrap(),
-                asked: data(argument),
-                answered: data(answered),
+                request: data(argument),
+                response: data(answered),
                 last,
             },
         });
@@ -458,12 +458,12 @@ fn random(model: Model, seed: u64) -> History {
             status,
             action: Action {
                 call: if reads { Call::Read } else { Call::Add },
-                asked: if reads {
+                request: if reads {
                     Data::NULL
                 } else {
                     Data::from(json!(element(numbers)))
                 },
-                answered: answered.into(),
+                response: answered.into(),
                 last: reads && numbers.below(2) == 0,
             },
         });
@@ -512,14 +512,14 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
     };
     let unknown: Vec<i64> = adds(history)
         .filter(|o| o.status == Status::Info)
-        .map(|o| number(&o.action.asked))
+        .map(|o| number(&o.action.request))
         .collect();
     let sum: i64 = adds(history)
         .filter(|o| o.status == Status::Ok)
-        .map(|o| number(&o.action.asked))
+        .map(|o| number(&o.action.request))
         .sum();
     for read in reads(history) {
-        let value = number(&read.action.answered);
+        let value = number(&read.action.response);
         let some = |chosen: u32| -> i64 {
             let chosen = |at: &usize| chosen >> at & 1 == 1;
             (0..unknown.len())
@@ -532,7 +532,7 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
         let bounds = |must: &dyn Fn(&Operation) -> bool| {
             let part = |sign: i64| -> i64 {
                 let counts = adds(history).filter(|add| by(add, read) || must(add));
-                let counts = counts.map(|add| (must(add), number(&add.action.asked)));
+                let counts = counts.map(|add| (must(add), number(&add.action.request)));
                 counts
                     .filter(|(must, number)| *must || number.signum() == sign)
                     .map(|(_, number)| number)
@@ -546,7 +546,7 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
             && reads(history).any(|other| {
                 other.node == read.node
                     && precedes(other, read)
-                    && number(&other.action.answered) > value
+                    && number(&other.action.response) > value
             });
         demand(
             Invariant::ReplicaMonotonicity,
@@ -569,7 +569,7 @@ fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
     };
     let elements = |read: &Operation| -> Vec<i64> {
         read.action
-            .answered
+            .response
             .to_json()
             .as_array()
             .into_iter()
@@ -581,13 +581,13 @@ fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
         let returned = elements(read);
         for element in &returned {
             let sent = adds(history)
-                .filter(|add| number(&add.action.asked) == *element && by(add, read))
+                .filter(|add| number(&add.action.request) == *element && by(add, read))
                 .count();
             let times = returned.iter().filter(|other| *other == element).count();
             demand(Invariant::NoThinAir, sent > 0);
             let known = all
                 .iter()
-                .any(|o| o.action.call == Call::Add && number(&o.action.asked) == *element);
+                .any(|o| o.action.call == Call::Add && number(&o.action.request) == *element);
             demand(
                 Invariant::NoRepeatedElement,
                 times == 1 || times <= sent || !known,
@@ -595,14 +595,14 @@ fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
         }
         let known_by = |other: &Operation| -> Vec<i64> {
             if other.action.call == Call::Add {
-                vec![number(&other.action.asked)]
+                vec![number(&other.action.request)]
             } else {
                 elements(other)
             }
         };
         let sent = |element: &i64| {
             all.iter()
-                .any(|o| o.action.call == Call::Add && number(&o.action.asked) == *element)
+                .any(|o| o.action.call == Call::Add && number(&o.action.request) == *element)
         };
         for other in all.iter().filter(|other| precedes(other, read)) {
             let is_add = other.action.call == Call::Add;

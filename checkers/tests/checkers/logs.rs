@@ -27,8 +27,8 @@ struct Plain<'h> {
 fn plain(operation: &Operation) -> Plain<'_> {
     let call = &operation.action.call;
 
-    let request = operation.action.asked.to_json();
-    let response = operation.action.answered.to_json();
+    let request = operation.action.request.to_json();
+    let response = operation.action.response.to_json();
     let offset = match call {
         Call::Send => &response,
         Call::ListCommittedOffsets => &response["k"],
@@ -101,8 +101,8 @@ fn random(seed: u64) -> History {
             status,
             action: Action {
                 call,
-                asked: request.into(),
-                answered: answered.into(),
+                request: request.into(),
+                response: answered.into(),
                 last: !call.is_write() && numbers.below(2) == 0,
             },
         });

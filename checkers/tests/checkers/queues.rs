@@ -40,8 +40,8 @@ fn random(seed: u64) -> History {
             status,
             action: Action {
                 call: if puts { Call::Enqueue } else { Call::Dequeue },
-                asked: if puts { element.clone() } else { Json::Null }.into(),
-                answered: if answered { element } else { Json::Null }.into(),
+                request: if puts { element.clone() } else { Json::Null }.into(),
+                response: if answered { element } else { Json::Null }.into(),
                 last: !puts && numbers.below(2) == 0,
             },
         });
@@ -69,11 +69,11 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
     };
     let taken = |element: u64| {
         let taken = of(Call::Dequeue, Status::Ok);
-        taken.filter(move |each| each.action.answered.as_u64() == Some(element))
+        taken.filter(move |each| each.action.response.as_u64() == Some(element))
     };
     let put = |element: u64| {
         let puts = of(Call::Enqueue, Status::Ok).chain(of(Call::Enqueue, Status::Info));
-        puts.filter(move |each| each.action.asked.as_u64() == Some(element))
+        puts.filter(move |each| each.action.request.as_u64() == Some(element))
     };
     let mut broken = BTreeSet::new();
     for element in ELEMENTS {
@@ -82,7 +82,7 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
             broken.insert(Invariant::NoThinAir);
         }
         let refused = of(Call::Enqueue, Status::Fail);
-        let mut refused = refused.filter(|each| each.action.asked.as_u64() == Some(element));
+        let mut refused = refused.filter(|each| each.action.request.as_u64() == Some(element));
         let known = put(element).next().is_some() || refused.next().is_some();
         if known && taken(element).count() > put(element).count().max(1) {
             broken.insert(Invariant::NoRepeatedElement);
@@ -90,7 +90,7 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
     }
     let unknown = of(Call::Dequeue, Status::Info).count();
     let found_nothing = of(Call::Dequeue, Status::Ok);
-    for empty in found_nothing.filter(|each| each.action.last && each.action.answered.is_null()) {
+    for empty in found_nothing.filter(|each| each.action.last && each.action.response.is_null()) {
         let missing = [1, 2, 3].map(|element| {
             let before = put(element).filter(|put| {
                 put.status == Status::Ok && put.completed.is_some_and(|end| end < empty.invoked)

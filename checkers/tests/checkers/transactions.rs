@@ -79,8 +79,8 @@ fn random(seed: u64) -> History {
             status,
             action: Action {
                 call: Call::TxnExecute,
-                asked: request.into(),
-                answered: if status == Status::Ok {
+                request: request.into(),
+                response: if status == Status::Ok {
                     Json::from(results).into()
                 } else {
                     Data::NULL
@@ -91,14 +91,14 @@ fn random(seed: u64) -> History {
     }
     if numbers.below(2) == 0 {
         let at = numbers.below(u64::from(count)) as usize;
-        let mut answered = operations[at].action.answered.to_json();
+        let mut answered = operations[at].action.response.to_json();
         let other = [Json::Null, 0.into(), 1.into(), 4.into(), 5.into(), 8.into()];
         if let Some(Json::Array(results)) = Some(&mut answered).filter(|json| json.is_array())
             && let Some(last) = results.last_mut()
         {
             *last = other[numbers.below(6) as usize].clone();
         }
-        operations[at].action.answered = answered.into();
+        operations[at].action.response = answered.into();
     }
     operations.sort_by_key(|operation| operation.invoked);
     of(Model::Transactions, operations)
@@ -108,7 +108,7 @@ fn random(seed: u64) -> History {
 fn summaries(history: &History) -> Vec<Json> {
     let line = |operation: &Operation| {
         let action = &operation.action;
-        let [request, response] = [&action.asked, &action.answered].map(Data::to_json);
+        let [request, response] = [&action.request, &action.response].map(Data::to_json);
         json!([operation.invoked, operation.completed, request, response])
     };
     history.operations.iter().map(line).collect()
@@ -125,8 +125,8 @@ fn has_order(left: &[&Operation], state: &KeyValues) -> bool {
             other.status == Status::Ok && other.completed.is_some_and(|end| end < next.invoked)
         });
         let mut state = state.clone();
-        let results = execute(&next.action.asked.to_json(), &mut state);
-        let fits = next.status == Status::Info || next.action.answered.to_json() == json!(results);
+        let results = execute(&next.action.request.to_json(), &mut state);
+        let fits = next.status == Status::Info || next.action.response.to_json() == json!(results);
         let mut left = left.to_vec();
         left.remove(at);
         !waits && fits && has_order(&left, &state)

@@ -104,7 +104,7 @@ impl Way {
         let is_write = |op: &&OpId| checked.operation(**op).is_write;
         let write = *evidence.iter().find(is_write)?;
         let operation = checked.operation(write);
-        let value = history.operations[write.at()].action.asked.to_json();
+        let value = history.operations[write.at()].action.request.to_json();
         let carries = |message: &TraceMessage| has(&message.content, &value);
         let shows = |message: &TraceMessage| message.is_between_nodes() && carries(message);
         if !trace.messages.iter().any(shows) {

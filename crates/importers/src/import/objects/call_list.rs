@@ -27,8 +27,8 @@ impl Calls {
     ) -> &mut Operation {
         let action = Action {
             call,
-            asked: argument,
-            answered: Data::NULL,
+            request: argument,
+            response: Data::NULL,
             last: call == Call::Read && recorded.marks.is_final && recorded.status == Status::Ok,
         };
         let mut operation = all.timed(

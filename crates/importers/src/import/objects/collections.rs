@@ -283,7 +283,7 @@ impl Calls {
             recorded.bad_response(problem, "record it as the value of the completion, or use --object if this is another object")
         };
         let returned = values.response.ok_or_else(|| wrong("the value", None))?;
-        operation.action.answered = match (call, rules.model) {
+        operation.action.response = match (call, rules.model) {
             (Call::Read, _) if returned.is_null() && rules.null_is_unknown => {
                 (operation.status, operation.completed, operation.action.last) =
                     (Status::Info, None, false);
@@ -298,7 +298,7 @@ impl Calls {
             (Call::Read, _) if !returned.is_array() && !returned.is_null() => {
                 return Err(wrong("the list", Some(returned)));
             }
-            (Call::Echo, _) => echoed(returned, &operation.action.asked),
+            (Call::Echo, _) => echoed(returned, &operation.action.request),
             (Call::Dequeue, _) => {
                 self.take(returned, recorded.function == Function::Drain, rules);
                 return Ok(());
@@ -323,7 +323,7 @@ impl Calls {
         }
         let request = self.operations.pop();
         for (element, request) in taken.into_iter().zip(request.iter().cycle()) {
-            self.operations.push_mut(request.clone()).action.answered =
+            self.operations.push_mut(request.clone()).action.response =
                 element.to_json_with(true).into();
         }
     }

@@ -24,7 +24,7 @@ pub(crate) fn settled(operations: &[Operation]) -> Vec<TimeNs> {
 pub(crate) fn mark_empty(operations: &mut [Operation]) {
     let settled = settled(operations);
     for each in operations {
-        let is_empty = each.status == Status::Ok && each.action.answered.is_null();
+        let is_empty = each.status == Status::Ok && each.action.response.is_null();
         let takes = each.action.call == Call::Dequeue;
         each.action.last = takes && is_empty && each.invoked > settled[each.key as usize];
     }

@@ -122,7 +122,7 @@ pub(crate) fn push(
         if recorded.status == Status::Ok && output.is_none() {
             (operation.status, operation.completed) = (Status::Info, None);
         }
-        operation.action.answered = output.unwrap_or_default();
+        operation.action.response = output.unwrap_or_default();
     }
     Ok(())
 }
@@ -254,7 +254,7 @@ impl Consumers {
                     .iter()
                     .map(|(log, next)| (self.logs.name(*log).as_str(), *next));
                 let action = &mut operations[*last].action;
-                (action.asked, action.last) =
+                (action.request, action.last) =
                     (positions.collect::<serde_json::Value>().into(), true);
             }
         }

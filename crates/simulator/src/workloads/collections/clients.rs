@@ -210,7 +210,7 @@ impl workloads::Clients<Collections> for Clients {
         if action.call.is_write() {
             return String::new();
         }
-        match action.answered.to_json() {
+        match action.response.to_json() {
             // Version numbers and regions may differ.
             Json::Array(items)
                 if !self.conversations.is_empty() && items.first().is_some_and(Json::is_object) =>
@@ -244,7 +244,7 @@ impl workloads::Clients<Collections> for Clients {
         if self.model == Model::Kafka {
             self.track_offsets(call, action, &result);
         }
-        action.answered = Data::from(result);
+        action.response = Data::from(result);
         Some(Status::Ok)
     }
 
@@ -330,8 +330,8 @@ fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Collections>
     Invocation {
         action: Action {
             call,
-            asked: Data::from(argument.clone()),
-            answered: Data::NULL,
+            request: Data::from(argument.clone()),
+            response: Data::NULL,
             last,
         },
         ask: CallPayload { call, argument },
@@ -464,7 +464,7 @@ impl Clients {
         };
         match action.call {
             Call::Send => {
-                let argument = action.asked.to_json();
+                let argument = action.request.to_json();
                 if let (Some(key), Some(offset)) = (argument["key"].as_str(), result.as_u64()) {
                     raise(&mut self.max_offsets, key, offset);
                 }
@@ -485,7 +485,7 @@ impl Clients {
                 }
             }
             Call::CommitOffsets => {
-                for (key, offset) in action.asked.to_json().as_object().into_iter().flatten() {
+                for (key, offset) in action.request.to_json().as_object().into_iter().flatten() {
                     raise(&mut self.committed, key, offset.as_u64().unwrap_or(0));
                 }
             }
