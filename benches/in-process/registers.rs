@@ -5,14 +5,14 @@ use std::hint::black_box;
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use sibcheck_checkers::{
     Outcome,
-    registers::{Budget, History, judge},
+    registers::{Budget, RegisterHistory, judge},
 };
 use sibcheck_oracles::{
     SplitMix64,
     registers::generate::{Shape, generate},
 };
 
-fn history(shape: Shape) -> History {
+fn history(shape: Shape) -> RegisterHistory {
     let mut random = SplitMix64::new(1);
     generate(&shape, &mut |bound| random.below(bound))
 }

@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::{
     history::{Action, Actions, History, OpId, Operation, Sibling, Status, Write},
     object_model::ObjectModel,
-    verdict::{Finding, Judgeable, Violation},
+    verdict::{Judgeable, SiblingFinding, Violation},
 };
 
 /// Why one operation comes before another.
@@ -113,13 +113,13 @@ impl Violation {
     /// The pairs of operations whose order in time the finding rests on.
     fn rests_on(&self, history: &History) -> Vec<(OpId, OpId)> {
         match self.finding {
-            Finding::SiblingDropped {
+            SiblingFinding::SiblingDropped {
                 read,
                 write,
                 seen_by,
                 ..
             }
-            | Finding::UpdateLost {
+            | SiblingFinding::UpdateLost {
                 read,
                 write,
                 seen_by,
@@ -131,21 +131,22 @@ impl Violation {
                 }
                 pairs
             }
-            Finding::Resurrected { read, seen_by, .. } => vec![(seen_by, read)],
-            Finding::FalseDominance { lower, upper } => match history.header.model {
+            SiblingFinding::Resurrected { read, seen_by, .. } => vec![(seen_by, read)],
+            SiblingFinding::FalseDominance { lower, upper } => match history.header.model {
                 ObjectModel::Replica => vec![(upper, lower)],
                 ObjectModel::Context => Vec::new(),
             },
-            Finding::CounterNotGrown { earlier, later } => vec![(earlier, later)],
-            Finding::WriteMissed { read, write, .. } => vec![(write, read)],
-            Finding::ContextShrank { earlier, read }
-            | Finding::ReadWentBack { earlier, read, .. } => vec![(earlier, read)],
-            Finding::WritesReordered { missed, saw, .. } => vec![(missed, saw)],
-            Finding::ReadNotFollowed { seen_by, saw, .. } => vec![(seen_by, saw)],
-            Finding::CauseMissed { ref chain, .. } | Finding::CausalCycle { ref chain, .. } => {
+            SiblingFinding::CounterNotGrown { earlier, later } => vec![(earlier, later)],
+            SiblingFinding::WriteMissed { read, write, .. } => vec![(write, read)],
+            SiblingFinding::ContextShrank { earlier, read }
+            | SiblingFinding::ReadWentBack { earlier, read, .. } => vec![(earlier, read)],
+            SiblingFinding::WritesReordered { missed, saw, .. } => vec![(missed, saw)],
+            SiblingFinding::ReadNotFollowed { seen_by, saw, .. } => vec![(seen_by, saw)],
+            SiblingFinding::CauseMissed { ref chain, .. }
+            | SiblingFinding::CausalCycle { ref chain, .. } => {
                 chain.windows(2).map(|pair| (pair[0], pair[1])).collect()
             }
-            Finding::RegisterWentBack {
+            SiblingFinding::RegisterWentBack {
                 read,
                 first_done,
                 begun,
@@ -155,21 +156,21 @@ impl Violation {
                 let first = first_done.map(|first| (first, begun));
                 first.into_iter().chain([(done, read)]).collect()
             }
-            Finding::ThinAir { .. }
-            | Finding::Duplicate { .. }
-            | Finding::Dominated { .. }
-            | Finding::TooManySiblings { .. }
-            | Finding::Diverged { .. }
-            | Finding::ClockNotAbove { .. }
-            | Finding::NotAdvanced { .. }
-            | Finding::SharedVersion { .. }
-            | Finding::VersionChanged { .. }
-            | Finding::OrderedAnswer { .. }
-            | Finding::ContextOmitsDot { .. }
-            | Finding::DotInOwnPast { .. }
-            | Finding::ReadsCross { .. }
-            | Finding::RegisterSplit { .. }
-            | Finding::RegisterCircle { .. } => Vec::new(),
+            SiblingFinding::ThinAir { .. }
+            | SiblingFinding::Duplicate { .. }
+            | SiblingFinding::Dominated { .. }
+            | SiblingFinding::TooManySiblings { .. }
+            | SiblingFinding::Diverged { .. }
+            | SiblingFinding::ClockNotAbove { .. }
+            | SiblingFinding::NotAdvanced { .. }
+            | SiblingFinding::SharedVersion { .. }
+            | SiblingFinding::VersionChanged { .. }
+            | SiblingFinding::OrderedAnswer { .. }
+            | SiblingFinding::ContextOmitsDot { .. }
+            | SiblingFinding::DotInOwnPast { .. }
+            | SiblingFinding::ReadsCross { .. }
+            | SiblingFinding::RegisterSplit { .. }
+            | SiblingFinding::RegisterCircle { .. } => Vec::new(),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Verdicts: Valid, Violated or Unknown, with the evidence.
 //!
-//! A verdict is data first and text second: a [`Violation`] holds a [`Finding`], and both the
+//! A verdict is data first and text second: a [`Violation`] holds a [`SiblingFinding`], and both the
 //! sentence and the JSON are made from it (see `explanation.rs`), so that they can never disagree.
 
 use std::{collections::BTreeMap, fmt::Debug};
@@ -27,7 +27,7 @@ pub trait Judgeable: Actions {
 }
 
 impl Judgeable for Action {
-    type Finding = Finding;
+    type Finding = SiblingFinding;
     type Figures = Situations;
 }
 
@@ -121,7 +121,7 @@ pub struct Violation<A: Judgeable = Action> {
 /// What is wrong, as data: operations by number, siblings by their position in an answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Finding {
+pub enum SiblingFinding {
     /// A read returned a value that no write explains.
     ThinAir {
         /// The read.

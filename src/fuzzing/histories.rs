@@ -12,8 +12,8 @@ use sibcheck_checkers::{
     format::{AnyHistory, read_history},
     judge,
     registers::{
-        self, Budget, History, HistoryError,
-        history::{Action, Clock, Interner, Operation, Status, ValueId},
+        self, Budget, HistoryError, RegisterHistory,
+        history::{Action, Clock, Interner, RegisterOperation, Status, ValueId},
     },
 };
 use sibcheck_importers::import::{Options, import, write_registers};
@@ -50,7 +50,7 @@ pub fn run(data: &[u8]) {
 }
 
 /// Decodes the bytes into a small history.
-pub(super) fn decode(bytes: &mut Unstructured<'_>) -> arbitrary::Result<History> {
+pub(super) fn decode(bytes: &mut Unstructured<'_>) -> arbitrary::Result<RegisterHistory> {
     let mut names = Interner::default();
     let text = bool::arbitrary(bytes)?;
     let initial = names.value(&if text { json!("") } else { json!(null) });
@@ -79,7 +79,7 @@ pub(super) fn decode(bytes: &mut Unstructured<'_>) -> arbitrary::Result<History>
         };
         let invoked = bytes.int_in_range(0..=15)?;
         let length: u64 = bytes.int_in_range(0..=7)?;
-        operations.push(Operation {
+        operations.push(RegisterOperation {
             client: names.client(&number.to_string()),
             node: 0,
             key: names.key("x"),
@@ -99,7 +99,7 @@ pub(super) fn decode(bytes: &mut Unstructured<'_>) -> arbitrary::Result<History>
 fn change(
     bytes: &mut Unstructured<'_>,
     names: &mut Interner,
-    operations: &mut [Operation],
+    operations: &mut [RegisterOperation],
 ) -> arbitrary::Result<()> {
     let last = operations.len() - 1;
     let [at, other] = [bytes.int_in_range(0..=last)?, bytes.int_in_range(0..=last)?];
@@ -151,7 +151,7 @@ fn odd_value(bytes: &mut Unstructured<'_>, names: &mut Interner) -> arbitrary::R
 }
 
 /// Repairs an operation that no valid history can have.
-fn repair(operation: &mut Operation, names: &mut Interner) {
+fn repair(operation: &mut RegisterOperation, names: &mut Interner) {
     match &mut operation.action {
         Action::CompareAndSet { swapped, .. } => *swapped |= operation.status != Status::Ok,
         Action::Read(None) if operation.status == Status::Ok => {
@@ -173,7 +173,7 @@ fn check_siblings(history: &sibcheck_checkers::History) {
     }
 }
 
-fn check_registers(history: &History) {
+fn check_registers(history: &RegisterHistory) {
     let verdict = match registers::judge(history, BUDGET) {
         Ok(verdict) => verdict,
         Err(error) => panic!("an importer made a history that makes no sense: {error}"),
@@ -203,8 +203,9 @@ fn check_registers(history: &History) {
             verdict.outcome
         );
     };
-    let outcome =
-        |history: &History| registers::judge(history, BUDGET).map(|verdict| verdict.outcome);
+    let outcome = |history: &RegisterHistory| {
+        registers::judge(history, BUDGET).map(|verdict| verdict.outcome)
+    };
     if small {
         let searched = registers::judge_by_search(history, BUDGET);
         same("by search", searched.map(|verdict| verdict.outcome));

@@ -120,7 +120,11 @@ fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
 }
 
 /// The same events under a header that names the initial value which a file without one seems to have.
-fn with_first_value_of(file: &[u8], options: &Options, history: &registers::History) -> Vec<u8> {
+fn with_first_value_of(
+    file: &[u8],
+    options: &Options,
+    history: &registers::RegisterHistory,
+) -> Vec<u8> {
     let mut history = history.clone();
     if let Ok(import) = import(file, "bytes", options)
         && let AnyHistory::Registers(imported) = import.history
@@ -137,14 +141,14 @@ fn with_first_value_of(file: &[u8], options: &Options, history: &registers::Hist
     written(&history)
 }
 
-fn written(history: &registers::History) -> Vec<u8> {
+fn written(history: &registers::RegisterHistory) -> Vec<u8> {
     let mut lines = Vec::new();
     let written = write_registers(history, &mut lines);
     assert!(written.is_ok(), "failed to write: {written:?}");
     lines
 }
 
-fn check_damaged(damage: Damage, history: &registers::History) {
+fn check_damaged(damage: Damage, history: &registers::RegisterHistory) {
     let mut lines = written(history);
     let options = &Options {
         // Values that are pairs by chance must not be read as a key and a value.
@@ -209,9 +213,9 @@ fn plain(form: FileFormat, lines: Vec<u8>) -> Vec<u8> {
 
 /// Whether Jepsen's formats can express a history: one register that is empty at first, simple values, and no
 /// appends or refused compare-and-sets. The latter would be failed operations there, which prove nothing.
-fn fits_jepsen(history: &registers::History) -> bool {
+fn fits_jepsen(history: &registers::RegisterHistory) -> bool {
     let simple = |value: &Json| value.is_null() || value.is_u64() || value.is_string();
-    let fits_jepsen = |operation: &registers::history::Operation| {
+    let fits_jepsen = |operation: &registers::history::RegisterOperation| {
         let refused = matches!(
             operation.action,
             Action::CompareAndSet { swapped: false, .. }

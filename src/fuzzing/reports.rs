@@ -138,7 +138,7 @@ fn files(data: &[u8]) {
     }
 }
 
-fn check_registers(history: registers::History) -> Option<HistoryVerdicts> {
+fn check_registers(history: registers::RegisterHistory) -> Option<HistoryVerdicts> {
     let verdict = registers::judge(&history, BUDGET).ok()?;
     let history = Arc::new(history);
     Some(HistoryVerdicts::OneClaim(Box::new(Judged {

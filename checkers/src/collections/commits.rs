@@ -22,20 +22,23 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 
-use super::{Call, Finding, History, Operation, TestResults, field, fields, items, tries::Tries};
+use super::{
+    Call, CollectionFinding, CollectionHistory, CollectionOperation, TestResults, field, fields,
+    items, tries::Tries,
+};
 use crate::{claim::Claim, history::OpId, verdict::Invariant};
 
 /// The requests to commit, by log and offset.
 type Commits<'h> = HashMap<(&'h str, u64), Tries, FxBuildHasher>;
 
-pub(super) fn check(history: &History, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     let committed = committed(history);
     check_lists(history, &committed, results);
     check_final_lists(history, &committed, results);
 }
 
 /// Turns the final lists into ordinary ones, as Maelstrom has them. Returns whether they showed a lost commit.
-pub fn excuse_lost_commits(history: &mut History) -> bool {
+pub fn excuse_lost_commits(history: &mut CollectionHistory) -> bool {
     let mut results = TestResults::new(Claim::Eventual.into());
     check_final_lists(history, &committed(history), &mut results);
     for operation in &mut history.operations {
@@ -55,7 +58,11 @@ fn sources<'c>(
 }
 
 /// The final lists lack no acknowledged commit.
-fn check_final_lists(history: &History, committed: &Commits<'_>, results: &mut TestResults) {
+fn check_final_lists(
+    history: &CollectionHistory,
+    committed: &Commits<'_>,
+    results: &mut TestResults,
+) {
     let is_per_node = !results.has_regular_reads();
     let mut acknowledged: BTreeMap<(Option<u32>, &str), CommittedOffsets> = BTreeMap::new();
     for (op, operation) in history.numbered() {
@@ -87,7 +94,7 @@ fn check_final_lists(history: &History, committed: &Commits<'_>, results: &mut T
                 results.lacks_final_read(write);
                 continue;
             }
-            let finding = Finding::Missing {
+            let finding = CollectionFinding::Missing {
                 read: op,
                 write,
                 seen_by: None,
@@ -101,7 +108,7 @@ fn check_final_lists(history: &History, committed: &Commits<'_>, results: &mut T
 }
 
 /// The requests to commit each offset of each log.
-fn committed(history: &History) -> Commits<'_> {
+fn committed(history: &CollectionHistory) -> Commits<'_> {
     let mut committed = Commits::default();
     for (op, operation) in history.numbered() {
         if operation.action.call == Call::CommitOffsets {
@@ -116,7 +123,7 @@ fn committed(history: &History) -> Commits<'_> {
 
 /// Only committed offsets are returned, and they do not go back at a node: once it has returned an offset, it returns a
 /// smaller one only if somebody has committed that since.
-fn check_lists(history: &History, committed: &Commits<'_>, results: &mut TestResults) {
+fn check_lists(history: &CollectionHistory, committed: &Commits<'_>, results: &mut TestResults) {
     let mut listed: BTreeMap<(u32, &str), CommittedOffsets> = BTreeMap::new();
     for (op, operation) in history.numbered() {
         let action = &operation.action;
@@ -142,12 +149,13 @@ fn check_lists(history: &History, committed: &Commits<'_>, results: &mut TestRes
             let commits = || sources(committed, key, offset);
             // Some programs have all offsets at 0 from the start.
             let nowhere = offset > 0 && commits().all(|commits| commits.by(completed) == 0);
-            let mut broken = nowhere.then(|| (vec![op], Finding::NotCommitted { op, offset }));
+            let mut broken =
+                nowhere.then(|| (vec![op], CollectionFinding::NotCommitted { op, offset }));
             let listed = listed.entry((operation.node, key)).or_default();
             let over = commits().filter_map(Tries::over).max();
             let greatest = listed.greatest(operation.invoked, over);
             if let Some((_, earlier)) = greatest.filter(|(greatest, _)| *greatest > offset) {
-                let finding = Finding::Shrank { earlier, read: op };
+                let finding = CollectionFinding::Shrank { earlier, read: op };
                 broken = broken.or(Some((vec![earlier, op], finding)));
             }
             listed.push(op, operation, offset);
@@ -167,7 +175,7 @@ struct CommittedOffsets {
 
 impl CommittedOffsets {
     /// Adds the offset of a request, if that succeeded.
-    fn push(&mut self, op: OpId, operation: &Operation, offset: u64) {
+    fn push(&mut self, op: OpId, operation: &CollectionOperation, offset: u64) {
         if let Some(completed) = operation.acknowledged() {
             self.in_flight
                 .push(Reverse((completed, operation.invoked, offset, op)));

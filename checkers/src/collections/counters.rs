@@ -17,7 +17,9 @@ use std::{
     collections::{BTreeMap, BTreeSet, BinaryHeap},
 };
 
-use super::{Call, Finding, History, Model, Operation, TestResults, whole};
+use super::{
+    Call, CollectionFinding, CollectionHistory, CollectionOperation, Model, TestResults, whole,
+};
 use crate::{
     history::{Data, OpId, Status},
     verdict::Invariant,
@@ -93,7 +95,7 @@ impl PrefixSums {
 }
 
 /// A request of a history, with its number or the one in its answer.
-type OperationWithNumber<'h> = (OpId, &'h Operation, Sum);
+type OperationWithNumber<'h> = (OpId, &'h CollectionOperation, Sum);
 
 /// What the sum can have been at any time.
 struct Bounds<'h> {
@@ -106,7 +108,7 @@ struct Bounds<'h> {
 
 impl<'h> Bounds<'h> {
     fn of(adds: &'h [OperationWithNumber<'h>]) -> Self {
-        let running = |sign: Sum, moment: fn(&Operation) -> Option<u64>| {
+        let running = |sign: Sum, moment: fn(&CollectionOperation) -> Option<u64>| {
             let of_sign = adds
                 .iter()
                 .filter(move |(.., number)| number.signum() == sign);
@@ -115,7 +117,7 @@ impl<'h> Bounds<'h> {
         Self {
             adds,
             begun: [-1, 1].map(|sign| running(sign, |add| Some(add.invoked))),
-            done: [-1, 1].map(|sign| running(sign, Operation::acknowledged)),
+            done: [-1, 1].map(|sign| running(sign, CollectionOperation::acknowledged)),
         }
     }
 
@@ -133,10 +135,10 @@ impl<'h> Bounds<'h> {
         ]
     }
 
-    fn proof(&self, op: OpId, bounds: [Sum; 2]) -> (Vec<OpId>, Finding) {
+    fn proof(&self, op: OpId, bounds: [Sum; 2]) -> (Vec<OpId>, CollectionFinding) {
         let adds = self.adds.iter().map(|(add, ..)| *add);
         let evidence = adds.filter(|add| *add < op).chain([op]).collect();
-        (evidence, Finding::sum(op, bounds))
+        (evidence, CollectionFinding::sum(op, bounds))
     }
 }
 
@@ -144,8 +146,8 @@ fn is_out(sum: Sum, [least, most]: [Sum; 2]) -> bool {
     !(least..=most).contains(&sum)
 }
 
-pub(super) fn check(history: &History, results: &mut TestResults) {
-    let numbered = |call: Call, of: fn(&Operation) -> &Data| {
+pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+    let numbered = |call: Call, of: fn(&CollectionOperation) -> &Data| {
         let operations = history.numbered();
         let operations = operations.filter(move |(_, operation)| operation.action.call == call);
         operations.map(move |(op, operation)| {
@@ -211,7 +213,7 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
 
 /// A replica shows only what was added by then, and never less than before if nothing negative is added.
 fn check_monotonic(
-    history: &History,
+    history: &CollectionHistory,
     reads: &[OperationWithNumber<'_>],
     bounds: &Bounds<'_>,
     results: &mut TestResults,
@@ -229,9 +231,10 @@ fn check_monotonic(
         let broken = u64::from(is_out || greater.is_some());
         results.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
             Some(match greater {
-                Some((_, earlier)) if !is_out => {
-                    (vec![earlier, op], Finding::Shrank { earlier, read: op })
-                }
+                Some((_, earlier)) if !is_out => (
+                    vec![earlier, op],
+                    CollectionFinding::Shrank { earlier, read: op },
+                ),
                 _ => bounds.proof(op, possible),
             })
         });
@@ -269,8 +272,8 @@ const MAX_ADDS_IN_PROOF: usize = 6;
 fn wrong_sum(
     (read, sum): (OpId, Sum),
     sums: &Sums,
-    adds: &[(OpId, &Operation, Sum)],
-) -> (Vec<OpId>, Finding) {
+    adds: &[(OpId, &CollectionOperation, Sum)],
+) -> (Vec<OpId>, CollectionFinding) {
     let bounds = sums.bounds();
     let all = || {
         let adds = adds.iter().map(|(op, ..)| *op);
@@ -295,7 +298,7 @@ fn wrong_sum(
             let seen_by = None;
             return (
                 evidence(write),
-                Finding::Missing {
+                CollectionFinding::Missing {
                     read,
                     write,
                     seen_by,
@@ -303,8 +306,11 @@ fn wrong_sum(
             );
         }
         if let Some(write) = is(off) {
-            return (evidence(write), Finding::CountedTwice { read, write });
+            return (
+                evidence(write),
+                CollectionFinding::CountedTwice { read, write },
+            );
         }
     }
-    (all(), Finding::sum(read, bounds))
+    (all(), CollectionFinding::sum(read, bounds))
 }

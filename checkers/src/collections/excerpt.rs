@@ -2,14 +2,18 @@
 
 use serde_json::Value as Json;
 
-use super::{Call, Finding, History};
+use super::{Call, CollectionFinding, CollectionHistory};
 use crate::{history::OpId, shown};
 
 /// The most elements of a list that are shown because the finding names them.
 const MAX_NAMED: usize = 3;
 
 /// The response of an operation in the proof of a finding; `None` if the usual form will do.
-pub(super) fn response(history: &History, finding: &Finding, op: OpId) -> Option<String> {
+pub(super) fn response(
+    history: &CollectionHistory,
+    finding: &CollectionFinding,
+    op: OpId,
+) -> Option<String> {
     let action = &history.operations[op.at()].action;
     if !shown::is_long(&action.response.text()) {
         return None;
@@ -53,21 +57,21 @@ pub(super) fn response(history: &History, finding: &Finding, op: OpId) -> Option
 }
 
 /// The offset or the element that a finding is about.
-fn named(history: &History, finding: &Finding) -> (Option<u64>, Option<Json>) {
+fn named(history: &CollectionHistory, finding: &CollectionFinding) -> (Option<u64>, Option<Json>) {
     match finding {
-        Finding::TwoMessages { offset, .. }
-        | Finding::WentBack { offset, .. }
-        | Finding::Skipped { offset, .. } => (Some(*offset), None),
-        Finding::FromNowhere { element, .. } => (None, Some(element.to_json())),
-        Finding::Repeated { write, .. }
-        | Finding::Missing { write, .. }
-        | Finding::Vanished { write, .. } => {
+        CollectionFinding::TwoMessages { offset, .. }
+        | CollectionFinding::WentBack { offset, .. }
+        | CollectionFinding::Skipped { offset, .. } => (Some(*offset), None),
+        CollectionFinding::FromNowhere { element, .. } => (None, Some(element.to_json())),
+        CollectionFinding::Repeated { write, .. }
+        | CollectionFinding::Missing { write, .. }
+        | CollectionFinding::Vanished { write, .. } => {
             let write = &history.operations[write.at()].action;
             let mut request = write.request.to_json();
             match write.call {
                 Call::Send => {
                     let offset = match finding {
-                        Finding::Missing { .. } => write.response.as_u64(),
+                        CollectionFinding::Missing { .. } => write.response.as_u64(),
                         _ => None,
                     };
                     (offset, request.get_mut("msg").map(Json::take))

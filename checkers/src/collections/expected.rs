@@ -1,43 +1,54 @@
 //! What the answers of echoes, ids, sets, counters and logs should have been, in a few words beside each.
 
-use super::{Finding, History};
+use super::{CollectionFinding, CollectionHistory};
 use crate::{history::OpId, shown};
 
 /// What the answers that prove a finding should have been, by operation: what follows "it should".
-pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, String)> {
+pub(super) fn expected(
+    history: &CollectionHistory,
+    finding: &CollectionFinding,
+) -> Vec<(OpId, String)> {
     let requested = |op: OpId| shown::value(&history.operations[op.at()].action.request);
     let returned = |op: OpId| shown::value(&history.operations[op.at()].action.response);
     let (op, expectation) = match *finding {
-        Finding::Altered { op } => (op, format!("be {}", requested(op))),
-        Finding::GivenTwice { ops: [_, second] } => (second, "be another id".to_owned()),
-        Finding::FromNowhere {
+        CollectionFinding::Altered { op } => (op, format!("be {}", requested(op))),
+        CollectionFinding::GivenTwice { ops: [_, second] } => (second, "be another id".to_owned()),
+        CollectionFinding::FromNowhere {
             op, ref element, ..
         } => (op, format!("not have {}", shown::value(element))),
-        Finding::Repeated { op, write, sent } => {
+        CollectionFinding::Repeated { op, write, sent } => {
             let times = if sent == 1 { "once" } else { "less often" };
             (op, format!("have {} {times}", requested(write)))
         }
-        Finding::TakenAgain { op, write, .. } => {
+        CollectionFinding::TakenAgain { op, write, .. } => {
             (op, format!("not get {} again", requested(write)))
         }
-        Finding::CountedTwice { read, write } => (read, format!("have {} once", requested(write))),
-        Finding::Missing { read, write, .. } => (read, format!("have {}", requested(write))),
-        Finding::Vanished { read, write, .. } => (read, format!("still have {}", requested(write))),
-        Finding::WrongSum {
+        CollectionFinding::CountedTwice { read, write } => {
+            (read, format!("have {} once", requested(write)))
+        }
+        CollectionFinding::Missing { read, write, .. } => {
+            (read, format!("have {}", requested(write)))
+        }
+        CollectionFinding::Vanished { read, write, .. } => {
+            (read, format!("still have {}", requested(write)))
+        }
+        CollectionFinding::WrongSum {
             read,
             possible: [ref least, ref most],
         } if least == most => (read, format!("be {least}")),
-        Finding::WrongSum {
+        CollectionFinding::WrongSum {
             read,
             possible: [ref least, ref most],
         } => (read, format!("be between {least} and {most}")),
-        Finding::Shrank { earlier, read } => (read, format!("be {} or more", returned(earlier))),
-        Finding::TwoMessages {
+        CollectionFinding::Shrank { earlier, read } => {
+            (read, format!("be {} or more", returned(earlier)))
+        }
+        CollectionFinding::TwoMessages {
             ops: [_, second], ..
         } if history.operations[second.at()].action.call.is_write() => {
             (second, "get another offset".to_owned())
         }
-        Finding::TwoMessages {
+        CollectionFinding::TwoMessages {
             ops: [first, second],
             offset,
         } => {
@@ -47,10 +58,12 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
             );
             (second, expectation)
         }
-        Finding::WentBack { poll, offset } => (poll, format!("not go back to offset {offset}")),
-        Finding::Skipped { poll, offset, .. } => (poll, format!("have offset {offset}")),
-        Finding::NotCommitted { op, offset } => (op, format!("not have offset {offset}")),
-        Finding::OutOfOrder { earlier, later } => {
+        CollectionFinding::WentBack { poll, offset } => {
+            (poll, format!("not go back to offset {offset}"))
+        }
+        CollectionFinding::Skipped { poll, offset, .. } => (poll, format!("have offset {offset}")),
+        CollectionFinding::NotCommitted { op, offset } => (op, format!("not have offset {offset}")),
+        CollectionFinding::OutOfOrder { earlier, later } => {
             (later, format!("get an offset above {}", returned(earlier)))
         }
     };
@@ -58,7 +71,7 @@ pub(super) fn expected(history: &History, finding: &Finding) -> Vec<(OpId, Strin
 }
 
 /// The operation that showed something: `the poll of c1`.
-fn describe_observer(history: &History, op: OpId) -> String {
+fn describe_observer(history: &CollectionHistory, op: OpId) -> String {
     let operation = &history.operations[op.at()];
     let client = history.client_name(operation.client);
     format!("the {} of {client}", operation.action.call)

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::{
-    Action, Call, History, HistoryError, Model, Verdict, Violation,
+    Action, Call, CollectionHistory, CollectionVerdict, CollectionViolation, HistoryError, Model,
     findings::{describe, final_prefix},
     sets,
 };
@@ -46,15 +46,15 @@ impl Object for Action {
         Invariant::StrictSerializability,
     ];
 
-    fn has_keys(history: &History) -> bool {
+    fn has_keys(history: &CollectionHistory) -> bool {
         super::history::is_keyed(history)
     }
 
-    fn name(history: &History) -> &'static str {
+    fn name(history: &CollectionHistory) -> &'static str {
         history.tables.model.name()
     }
 
-    fn invariants(history: &History) -> &'static [Invariant] {
+    fn invariants(history: &CollectionHistory) -> &'static [Invariant] {
         history.tables.model.invariants()
     }
 
@@ -65,11 +65,14 @@ impl Object for Action {
         }
     }
 
-    fn counted(history: &History) -> &'static [Invariant] {
+    fn counted(history: &CollectionHistory) -> &'static [Invariant] {
         Self::invariants(history)
     }
 
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
+    fn judge(
+        history: &CollectionHistory,
+        promise: Promise,
+    ) -> Result<CollectionVerdict, HistoryError> {
         super::judge(history, promise)
     }
 
@@ -77,21 +80,21 @@ impl Object for Action {
         self.call.is_write()
     }
 
-    fn explain(history: &History, violation: &Violation) -> Explanation {
+    fn explain(history: &CollectionHistory, violation: &CollectionViolation) -> Explanation {
         super::findings::explain(history, violation)
     }
 
-    fn told(history: &History, op: OpId) -> String {
+    fn told(history: &CollectionHistory, op: OpId) -> String {
         describe(history, op)
     }
 
-    fn step(history: &History, op: OpId, numbers: Numbers<'_>) -> String {
+    fn step(history: &CollectionHistory, op: OpId, numbers: Numbers<'_>) -> String {
         format_step(history, op, Self::exchange(history, op, numbers))
     }
 
     fn step_of_proof(
-        history: &History,
-        violation: &Violation,
+        history: &CollectionHistory,
+        violation: &CollectionViolation,
         op: OpId,
         numbers: Numbers<'_>,
     ) -> String {
@@ -101,11 +104,14 @@ impl Object for Action {
         format_step(history, op, [request, response])
     }
 
-    fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
+    fn expected(
+        history: &CollectionHistory,
+        violation: &CollectionViolation,
+    ) -> Vec<(OpId, String)> {
         super::expected::expected(history, &violation.finding)
     }
 
-    fn exchange(history: &History, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
+    fn exchange(history: &CollectionHistory, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
         let operation = &history.operations[op.at()];
         let Action {
             call,
@@ -135,7 +141,7 @@ impl Object for Action {
         ]
     }
 
-    fn links(history: &History, violation: &Violation) -> Vec<Link> {
+    fn links(history: &CollectionHistory, violation: &CollectionViolation) -> Vec<Link> {
         let pairs = violation.evidence.windows(2);
         let links = pairs.filter_map(|pair| {
             let from = pair[0];
@@ -146,11 +152,14 @@ impl Object for Action {
         links.take(crate::relations::MAX_OPERATIONS).collect()
     }
 
-    fn why_nothing_was_tested(_history: &History) -> &'static str {
+    fn why_nothing_was_tested(_history: &CollectionHistory) -> &'static str {
         "no request got a response that could show an anomaly, so nothing was tested"
     }
 
-    fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {
+    fn situations(
+        history: &CollectionHistory,
+        _verdict: &CollectionVerdict,
+    ) -> Vec<(&'static str, u64)> {
         let mut answered = 0;
         let mut returned = 0;
         let mut elsewhere = 0;
@@ -190,17 +199,17 @@ impl Object for Action {
         ]
     }
 
-    fn delays(verdict: &Verdict) -> &[TimeNs] {
+    fn delays(verdict: &CollectionVerdict) -> &[TimeNs] {
         &verdict.figures.delays
     }
 
-    fn write_history(history: &History, writer: &mut dyn Write) -> io::Result<()> {
+    fn write_history(history: &CollectionHistory, writer: &mut dyn Write) -> io::Result<()> {
         crate::format::write_collections(history, writer)
     }
 }
 
 /// A request and its response, with the time of the latter.
-fn format_step(history: &History, op: OpId, [request, response]: [String; 2]) -> String {
+fn format_step(history: &CollectionHistory, op: OpId, [request, response]: [String; 2]) -> String {
     let completed = history.operations[op.at()].completed;
     let done = completed.map_or(String::new(), |completed| {
         format!(" {}", moment(history.header.clock, completed))

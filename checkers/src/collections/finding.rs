@@ -7,7 +7,7 @@ use crate::history::{Data, OpId};
 /// What is wrong.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Finding {
+pub enum CollectionFinding {
     /// An echo came back changed.
     Altered {
         /// The request.
@@ -126,7 +126,7 @@ pub enum Finding {
     },
 }
 
-impl Finding {
+impl CollectionFinding {
     /// The operations that it names.
     pub(super) fn operations(&mut self) -> Vec<&mut OpId> {
         match self {

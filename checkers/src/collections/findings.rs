@@ -1,6 +1,6 @@
 //! Explains the findings about echoes, ids, sets, counters, queues and logs.
 
-use super::{Action, Call, Finding, History, Model, Violation};
+use super::{Action, Call, CollectionFinding, CollectionHistory, CollectionViolation, Model};
 use crate::{
     explanation::{Explanation, kinds, moment},
     history::{Data, OpId, Status},
@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Explains a violation.
-pub(super) fn explain(history: &History, violation: &Violation) -> Explanation {
+pub(super) fn explain(history: &CollectionHistory, violation: &CollectionViolation) -> Explanation {
     let is_set = matches!(history.tables.model, Model::Broadcast | Model::GSet);
     let is_stricter = match violation.invariant {
         Invariant::NoRepeatedElement | Invariant::NoThinAir => is_set,
@@ -20,29 +20,29 @@ pub(super) fn explain(history: &History, violation: &Violation) -> Explanation {
         .stricter_than_maelstrom(is_stricter)
 }
 
-struct Explainer<'h>(&'h History);
+struct Explainer<'h>(&'h CollectionHistory);
 
 impl Explainer<'_> {
     #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
-    fn explain(&self, finding: &Finding) -> Explanation {
+    fn explain(&self, finding: &CollectionFinding) -> Explanation {
         let name = |op| self.name(op);
         let returned = |op| self.returned(op);
         let sent = |op| self.request(op);
         let times = |sent| if sent == 1 { "once" } else { "less often" };
         match *finding {
-            Finding::Altered { op } => kinds::ALTERED_ECHO.explain(format!(
+            CollectionFinding::Altered { op } => kinds::ALTERED_ECHO.explain(format!(
                 "the {} came back as {}",
                 sent(op),
                 returned(op)
             )),
-            Finding::GivenTwice {
+            CollectionFinding::GivenTwice {
                 ops: [first, second],
             } if name(first) == name(second) => kinds::DUPLICATE_ID.explain(format!(
                 "{} got the id {} twice",
                 name(first),
                 returned(first)
             )),
-            Finding::GivenTwice {
+            CollectionFinding::GivenTwice {
                 ops: [first, second],
             } => kinds::DUPLICATE_ID.explain(format!(
                 "{} and {} both got the id {}",
@@ -50,12 +50,12 @@ impl Explainer<'_> {
                 name(second),
                 returned(first)
             )),
-            Finding::FromNowhere {
+            CollectionFinding::FromNowhere {
                 op,
                 ref element,
                 sent,
             } => self.unexplained(op, element, sent),
-            Finding::Repeated {
+            CollectionFinding::Repeated {
                 op,
                 write,
                 sent: count,
@@ -65,7 +65,7 @@ impl Explainer<'_> {
                 sent(write),
                 times(count)
             )),
-            Finding::TakenAgain {
+            CollectionFinding::TakenAgain {
                 op, earlier, sent, ..
             } => kinds::DUPLICATE_ELEMENT
                 .explain(format!(
@@ -78,12 +78,12 @@ impl Explainer<'_> {
                     "It had already gone to {}",
                     describe(self.0, earlier)
                 )),
-            Finding::Missing {
+            CollectionFinding::Missing {
                 read,
                 write,
                 seen_by,
             } => self.missing(read, write, seen_by),
-            Finding::Vanished {
+            CollectionFinding::Vanished {
                 earlier,
                 read,
                 write,
@@ -97,20 +97,22 @@ impl Explainer<'_> {
                     "The earlier response is that of {}",
                     describe(self.0, earlier)
                 )),
-            Finding::WrongSum { read, ref possible } => self.wrong_sum(read, possible),
-            Finding::CountedTwice { read, write } => kinds::WRONG_SUM.explain(format!(
+            CollectionFinding::WrongSum { read, ref possible } => self.wrong_sum(read, possible),
+            CollectionFinding::CountedTwice { read, write } => kinds::WRONG_SUM.explain(format!(
                 "{} returned {}, which counts the {} twice",
                 name(read),
                 returned(read),
                 sent(write)
             )),
-            Finding::Shrank { earlier, read } => kinds::NON_MONOTONIC_READ.explain(format!(
-                "{} returned {} after the same node had returned {}",
-                name(read),
-                returned(read),
-                returned(earlier)
-            )),
-            Finding::TwoMessages {
+            CollectionFinding::Shrank { earlier, read } => {
+                kinds::NON_MONOTONIC_READ.explain(format!(
+                    "{} returned {} after the same node had returned {}",
+                    name(read),
+                    returned(read),
+                    returned(earlier)
+                ))
+            }
+            CollectionFinding::TwoMessages {
                 ops: [first, second],
                 offset,
             } => kinds::OFFSET_CONFLICT.explain(format!(
@@ -118,17 +120,20 @@ impl Explainer<'_> {
                 name(first),
                 name(second)
             )),
-            Finding::WentBack { poll, offset } => kinds::OFFSETS_OUT_OF_ORDER.explain(format!(
-                "{} returned offset {offset} after a later one, or below the requested one",
-                name(poll)
-            )),
-            Finding::OutOfOrder { earlier, later } => kinds::OFFSETS_OUT_OF_ORDER.explain(format!(
-                "{} got offset {} after offset {} had been acknowledged",
-                name(later),
-                returned(later),
-                returned(earlier)
-            )),
-            Finding::Skipped {
+            CollectionFinding::WentBack { poll, offset } => {
+                kinds::OFFSETS_OUT_OF_ORDER.explain(format!(
+                    "{} returned offset {offset} after a later one, or below the requested one",
+                    name(poll)
+                ))
+            }
+            CollectionFinding::OutOfOrder { earlier, later } => kinds::OFFSETS_OUT_OF_ORDER
+                .explain(format!(
+                    "{} got offset {} after offset {} had been acknowledged",
+                    name(later),
+                    returned(later),
+                    returned(earlier)
+                )),
+            CollectionFinding::Skipped {
                 poll,
                 offset,
                 observed_by,
@@ -141,10 +146,12 @@ impl Explainer<'_> {
                     "That message exists, as {} shows",
                     describe(self.0, observed_by)
                 )),
-            Finding::NotCommitted { op, offset } => kinds::UNCOMMITTED_OFFSET.explain(format!(
-                "{} returned offset {offset}, which nobody had committed",
-                name(op)
-            )),
+            CollectionFinding::NotCommitted { op, offset } => {
+                kinds::UNCOMMITTED_OFFSET.explain(format!(
+                    "{} returned offset {offset}, which nobody had committed",
+                    name(op)
+                ))
+            }
         }
     }
 
@@ -239,7 +246,7 @@ impl Explainer<'_> {
 }
 
 /// An operation as part of a sentence: `the add of 3 by c1 at 5 ns`.
-pub(super) fn describe(history: &History, op: OpId) -> String {
+pub(super) fn describe(history: &CollectionHistory, op: OpId) -> String {
     let operation = &history.operations[op.at()];
     let Action { call, request, .. } = &operation.action;
     let of = match call {

@@ -194,7 +194,7 @@ impl Actions for Action {
 }
 
 /// A history of a collection.
-pub type History = history::History<Action>;
+pub type CollectionHistory = history::History<Action>;
 
 impl Model {
     /// Whether a history may have several such objects, each with a key. The keys of logs and transactions belong to the
@@ -208,12 +208,12 @@ impl Model {
 }
 
 /// Whether a history has several objects, each with a key.
-pub(crate) fn is_keyed(history: &History) -> bool {
+pub(crate) fn is_keyed(history: &CollectionHistory) -> bool {
     history.tables.model.is_keyed() && history.keys.len() > 1
 }
 
 /// One operation.
-pub type Operation = history::Operation<Action>;
+pub type CollectionOperation = history::Operation<Action>;
 
 /// A whole number.
 pub(super) fn whole(data: &Data) -> Option<i64> {

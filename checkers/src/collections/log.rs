@@ -5,7 +5,9 @@ use std::{collections::BTreeMap, ops::Range};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::{Finding, History, Operation, identities::Identities, tries::Tries};
+use super::{
+    CollectionFinding, CollectionHistory, CollectionOperation, identities::Identities, tries::Tries,
+};
 use crate::{
     history::{Data, OpId, TimeNs},
     index::number,
@@ -131,7 +133,7 @@ struct Offset {
 }
 
 /// A violation, with its proof.
-type Proof = (Vec<OpId>, Finding);
+type Proof = (Vec<OpId>, CollectionFinding);
 
 /// Tests of one invariant.
 #[derive(Default)]
@@ -210,7 +212,7 @@ impl Log {
     /// Takes in a request to send a message.
     pub(super) fn send(
         &mut self,
-        (op, operation): (OpId, &Operation),
+        (op, operation): (OpId, &CollectionOperation),
         text: Raw<'_>,
         all: &mut Messages,
     ) {
@@ -263,7 +265,7 @@ impl Log {
     /// Tests everything but the final polls. `regular`: also the order of what was sent.
     pub(super) fn check(
         &mut self,
-        history: &History,
+        history: &CollectionHistory,
         all: &Messages,
         regular: bool,
     ) -> Vec<(Invariant, InvariantTests)> {
@@ -298,7 +300,10 @@ impl Log {
                     let sent = sent.all.first().copied();
                     let element = all.all[*number as usize].value.clone();
                     let evidence = sent.into_iter().chain([op]).collect();
-                    (evidence, Finding::FromNowhere { op, element, sent })
+                    (
+                        evidence,
+                        CollectionFinding::FromNowhere { op, element, sent },
+                    )
                 });
             }
         }
@@ -329,7 +334,7 @@ impl Log {
             if let Some(known) = known.filter(|known| known.at == offset) {
                 let ops = [known.observed_by, op];
                 tests.test(place, known.message != message, || {
-                    (ops.to_vec(), Finding::TwoMessages { ops, offset })
+                    (ops.to_vec(), CollectionFinding::TwoMessages { ops, offset })
                 });
                 if completed < known.known {
                     (known.known, known.observed_by) = (completed, op);
@@ -376,13 +381,13 @@ impl Log {
                     place,
                     offset < next || skipped.is_some(),
                     || match skipped {
-                        None => (vec![op], Finding::WentBack { poll: op, offset }),
+                        None => (vec![op], CollectionFinding::WentBack { poll: op, offset }),
                         Some(skipped) if comes_later(skipped) => {
                             let offset = skipped.at;
-                            (vec![op], Finding::WentBack { poll: op, offset })
+                            (vec![op], CollectionFinding::WentBack { poll: op, offset })
                         }
                         Some(skipped) => {
-                            let finding = Finding::Skipped {
+                            let finding = CollectionFinding::Skipped {
                                 poll: op,
                                 offset: skipped.at,
                                 observed_by: skipped.observed_by,
@@ -411,7 +416,7 @@ impl Log {
                 observers.sort_unstable();
                 let op = observers[observers.len() - 1];
                 let write = sent.all.first().copied();
-                let finding = Finding::Repeated {
+                let finding = CollectionFinding::Repeated {
                     op,
                     write: write.unwrap_or(op),
                     sent: possible,
@@ -423,7 +428,7 @@ impl Log {
     }
 
     /// Compares each message with the previous one that its client sent through the same node.
-    fn order_of_senders(&self, history: &History) -> InvariantTests {
+    fn order_of_senders(&self, history: &CollectionHistory) -> InvariantTests {
         let mut tests = InvariantTests::default();
         let mut previous = BTreeMap::new();
         for observation in self
@@ -440,7 +445,10 @@ impl Log {
                 let earlier = earlier.op;
                 let later = observation.op;
                 tests.test(observation.before, greatest > offset, || {
-                    (vec![earlier, later], Finding::OutOfOrder { earlier, later })
+                    (
+                        vec![earlier, later],
+                        CollectionFinding::OutOfOrder { earlier, later },
+                    )
                 });
             }
         }
@@ -448,7 +456,7 @@ impl Log {
     }
 
     /// Compares each message with the one of the largest offset that was acknowledged before it was sent.
-    fn order(&self, history: &History) -> InvariantTests {
+    fn order(&self, history: &CollectionHistory) -> InvariantTests {
         let sends = self
             .observations
             .iter()
@@ -473,7 +481,10 @@ impl Log {
             }
             if let Some((greatest, earlier)) = greatest {
                 tests.test(self.number.into(), greatest > offset, || {
-                    (vec![earlier, later], Finding::OutOfOrder { earlier, later })
+                    (
+                        vec![earlier, later],
+                        CollectionFinding::OutOfOrder { earlier, later },
+                    )
                 });
             }
         }
@@ -560,7 +571,7 @@ impl Log {
         &self,
         coverage: &Coverage,
         (node, polls): (u32, FinalPolls),
-        history: &History,
+        history: &CollectionHistory,
     ) -> Option<Proof> {
         let of_log = self.finals.get(&node).and_then(|finals| finals.last());
         let read = of_log.map_or(polls.last, |last| self.observations[*last].op);
@@ -575,7 +586,7 @@ impl Log {
         let write = sent.iter().find(of_offset).or(sent.first());
         let write = write.copied().unwrap_or(missing.observed_by);
         let seen_by = (missing.observed_by != write).then_some(missing.observed_by);
-        let finding = Finding::Missing {
+        let finding = CollectionFinding::Missing {
             read,
             write,
             seen_by,

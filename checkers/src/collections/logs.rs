@@ -22,7 +22,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::{
-    Call, History, Operation, TestResults, commits,
+    Call, CollectionHistory, CollectionOperation, TestResults, commits,
     log::{Coverage, FinalPolls, InvariantTests, Log, Messages},
 };
 use crate::{
@@ -72,7 +72,7 @@ fn message(pair: Raw<'_>) -> Option<(u64, Raw<'_>)> {
     Some((offset.as_u64()?, message))
 }
 
-pub(super) fn check(history: &History, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     let operations = history.operations.len();
     let LogObservations {
         mut logs,
@@ -126,7 +126,7 @@ struct LogObservations {
 }
 
 impl LogObservations {
-    fn of(history: &History) -> Self {
+    fn of(history: &CollectionHistory) -> Self {
         let mut all = Self::default();
         for (op, operation) in history.numbered() {
             match (operation.action.call, operation.acknowledged()) {
@@ -147,7 +147,7 @@ impl LogObservations {
         all
     }
 
-    fn poll(&mut self, (op, operation): (OpId, &Operation), completed: u64) {
+    fn poll(&mut self, (op, operation): (OpId, &CollectionOperation), completed: u64) {
         let request = operation.action.request.text();
         let response = operation.action.response.text();
         let mut request: BTreeMap<_, _> = Raw(&request).fields().collect();

@@ -56,8 +56,8 @@ use std::collections::BTreeMap;
 
 pub use commits::excuse_lost_commits;
 pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
-pub use finding::Finding;
-pub use history::{Action, Call, History, Model, Operation, Tables};
+pub use finding::CollectionFinding;
+pub use history::{Action, Call, CollectionHistory, CollectionOperation, Model, Tables};
 pub use transactions::has_results;
 pub use validation::HistoryError;
 
@@ -71,13 +71,13 @@ use crate::{
 use history::{field, fields, is_keyed, items, whole};
 
 /// The verdict on a history of a collection.
-pub type Verdict = verdict::Verdict<Action>;
+pub type CollectionVerdict = verdict::Verdict<Action>;
 
 /// A violated invariant of a collection.
-pub type Violation = verdict::Violation<Action>;
+pub type CollectionViolation = verdict::Violation<Action>;
 
 impl Judgeable for Action {
-    type Finding = Finding;
+    type Finding = CollectionFinding;
     type Figures = Figures;
 }
 
@@ -90,7 +90,7 @@ pub struct Figures {
 }
 
 /// What must hold for an object.
-fn rules(model: Model) -> fn(&History, &mut TestResults) {
+fn rules(model: Model) -> fn(&CollectionHistory, &mut TestResults) {
     match model {
         Model::Echo => echo::check,
         Model::UniqueIds => unique_ids::check,
@@ -108,7 +108,10 @@ fn rules(model: Model) -> fn(&History, &mut TestResults) {
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
+pub fn judge(
+    history: &CollectionHistory,
+    promise: Promise,
+) -> Result<CollectionVerdict, HistoryError> {
     validation::check(history)?;
     let rules = rules(history.tables.model);
     let mut results = TestResults::new(promise);
@@ -129,10 +132,10 @@ pub fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryErro
 }
 
 /// The operations on each key as a history of its own, with their numbers in the whole.
-fn by_key(history: &History) -> Vec<(History, Vec<OpId>)> {
-    let empty = || History {
+fn by_key(history: &CollectionHistory) -> Vec<(CollectionHistory, Vec<OpId>)> {
+    let empty = || CollectionHistory {
         tables: history.tables,
-        ..History::default()
+        ..CollectionHistory::default()
     };
     let keys = history.keys.iter();
     let mut parts: Vec<_> = keys.map(|_| (empty(), Vec::new())).collect();
@@ -150,7 +153,7 @@ fn by_key(history: &History) -> Vec<(History, Vec<OpId>)> {
 /// # Errors
 ///
 /// As [`judge`].
-pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryError> {
+pub fn judge_all_claims(history: &CollectionHistory) -> Result<ByClaim<Action>, HistoryError> {
     let claims = history.tables.model.claims().iter();
     let verdicts = claims.map(|claim| judge(history, (*claim).into()));
     Ok(ByClaim::new(verdicts.collect::<Result<_, _>>()?))
@@ -160,7 +163,7 @@ pub fn judge_all_claims(history: &History) -> Result<ByClaim<Action>, HistoryErr
 struct TestResults {
     promise: Promise,
     /// The violations by invariant and key.
-    found: BTreeMap<(Invariant, u32), Violation>,
+    found: BTreeMap<(Invariant, u32), CollectionViolation>,
     exercised: Exercised,
     unknown: Vec<Unknown>,
     figures: Figures,
@@ -201,7 +204,7 @@ impl TestResults {
     }
 
     /// Notes that an invariant was tested, and its violation if there is one: the first is reported.
-    fn test(&mut self, invariant: Invariant, broken: Option<(Vec<OpId>, Finding)>) {
+    fn test(&mut self, invariant: Invariant, broken: Option<(Vec<OpId>, CollectionFinding)>) {
         let times = u64::from(broken.is_some());
         self.test_many(invariant, (1, times), || broken);
     }
@@ -212,7 +215,7 @@ impl TestResults {
         &mut self,
         invariant: Invariant,
         (tests, broken): (u64, u64),
-        proof: impl FnOnce() -> Option<(Vec<OpId>, Finding)>,
+        proof: impl FnOnce() -> Option<(Vec<OpId>, CollectionFinding)>,
     ) {
         self.exercised.add(invariant, tests);
         if broken == 0 {
@@ -227,7 +230,7 @@ impl TestResults {
         };
         evidence.sort_unstable();
         evidence.dedup();
-        let violation = Violation {
+        let violation = CollectionViolation {
             invariant,
             key: 0,
             evidence,
@@ -249,14 +252,14 @@ impl TestResults {
         self.unknown.push(Unknown { key: None, reason });
     }
 
-    fn verdict(mut self) -> Verdict {
+    fn verdict(mut self) -> CollectionVerdict {
         let is_exercised = self.exercised.iter().any(|(_, count)| count > 0);
         if !is_exercised {
             let key = None;
             let reason = Reason::NothingTested;
             self.unknown.insert(0, Unknown { key, reason });
         }
-        Verdict {
+        CollectionVerdict {
             outcome: match (self.found.is_empty(), self.unknown.is_empty()) {
                 (false, _) => Outcome::Violated,
                 (true, false) => Outcome::Unknown,

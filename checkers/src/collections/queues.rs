@@ -8,7 +8,9 @@
 //!
 //! In which order elements come out is not tested. O(operations · log operations).
 
-use super::{Call, Finding, History, TestResults, identities::Identities, tries::Tries};
+use super::{
+    Call, CollectionFinding, CollectionHistory, TestResults, identities::Identities, tries::Tries,
+};
 use crate::{
     history::{OpId, Status},
     sorting::Order,
@@ -26,7 +28,7 @@ struct Element {
     taken: Vec<OpId>,
 }
 
-pub(super) fn check(history: &History, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     let mut names = Identities::default();
     let mut elements: Vec<Element> = Vec::new();
     for (op, operation) in history.numbered() {
@@ -66,7 +68,10 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
             let sent = put.and_then(|put| put.all.first().copied());
             let element = taken.clone();
             let evidence = sent.into_iter().chain([op]).collect();
-            (evidence, Finding::FromNowhere { op, element, sent })
+            (
+                evidence,
+                CollectionFinding::FromNowhere { op, element, sent },
+            )
         });
         results.test(Invariant::NoThinAir, broken);
         if let Some(element) = element {
@@ -94,7 +99,7 @@ impl Element {
             let earlier = self.taken[0];
             let write = self.put.all[0];
             let evidence = self.put.all.iter().chain(&self.taken).copied();
-            let finding = Finding::TakenAgain {
+            let finding = CollectionFinding::TakenAgain {
                 op: *op,
                 earlier,
                 write,
@@ -134,7 +139,7 @@ fn check_lost(
         let evidence = evidence.copied().chain([read]).collect();
         let write = *missing.first()?;
         let seen_by = None;
-        let finding = Finding::Missing {
+        let finding = CollectionFinding::Missing {
             read,
             write,
             seen_by,

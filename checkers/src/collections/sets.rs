@@ -18,7 +18,8 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::{
-    Call, Finding, History, Operation, TestResults, identities::Identities, items, tries::Tries,
+    Call, CollectionFinding, CollectionHistory, CollectionOperation, TestResults,
+    identities::Identities, items, tries::Tries,
 };
 use crate::{
     history::{OpId, Status},
@@ -55,7 +56,7 @@ impl Element {
 /// An answered read.
 struct SetRead<'h> {
     op: OpId,
-    operation: &'h Operation,
+    operation: &'h CollectionOperation,
     completed: u64,
     elements: Vec<u32>,
 }
@@ -128,7 +129,7 @@ impl Demand {
     }
 }
 
-pub(super) fn check(history: &History, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     let mut names = Identities::default();
     let mut elements = sent(history, &mut names);
     let reads = answered(history, &names, &mut elements, results);
@@ -208,7 +209,7 @@ impl ReturnedElements {
             let (element, earlier) = self.by_now.iter().filter(lacks).min()?;
             let write = elements[*element as usize].sent.all[0];
             let earlier = *earlier;
-            let finding = Finding::Vanished {
+            let finding = CollectionFinding::Vanished {
                 earlier,
                 read,
                 write,
@@ -219,12 +220,12 @@ impl ReturnedElements {
 }
 
 /// The proof that a read lacks an element.
-fn is_missing(element: &Element, known_by: OpId, read: OpId) -> (Vec<OpId>, Finding) {
+fn is_missing(element: &Element, known_by: OpId, read: OpId) -> (Vec<OpId>, CollectionFinding) {
     let write = element
         .acknowledged
         .map_or(element.sent.all[0], |(_, op)| op);
     let seen_by = (known_by != write).then_some(known_by);
-    let finding = Finding::Missing {
+    let finding = CollectionFinding::Missing {
         read,
         write,
         seen_by,
@@ -244,7 +245,7 @@ fn note_lacking(elements: &mut [Element], (position, read): (usize, &SetRead<'_>
 
 /// The answered reads. Checks where their elements come from, and notes which reads were the first to return them.
 fn answered<'h>(
-    history: &'h History,
+    history: &'h CollectionHistory,
     names: &Identities,
     elements: &mut [Element],
     results: &mut TestResults,
@@ -267,7 +268,10 @@ fn answered<'h>(
                 let sent = sent.and_then(|sent| sent.all.first().copied());
                 let evidence = sent.into_iter().chain([op]).collect();
                 let element = json.clone().into();
-                (evidence, Finding::FromNowhere { op, element, sent })
+                (
+                    evidence,
+                    CollectionFinding::FromNowhere { op, element, sent },
+                )
             });
             results.test(Invariant::NoThinAir, broken);
             known.extend(element);
@@ -289,7 +293,7 @@ fn answered<'h>(
 }
 
 /// Everything that was sent, by the number of its name.
-fn sent(history: &History, names: &mut Identities) -> Vec<Element> {
+fn sent(history: &CollectionHistory, names: &mut Identities) -> Vec<Element> {
     let mut elements: Vec<Element> = Vec::new();
     for (op, operation) in history.numbered() {
         if !matches!(operation.action.call, Call::Add | Call::Broadcast) {
@@ -334,7 +338,7 @@ fn count(
         let broken = (times > 1 && sent < times).then(|| {
             let op = read.op;
             let write = element.sent.all[0];
-            let finding = Finding::Repeated { op, write, sent };
+            let finding = CollectionFinding::Repeated { op, write, sent };
             let evidence = element.sent.all.iter().copied().take(sent.max(1));
             (evidence.chain([op]).collect(), finding)
         });
@@ -344,6 +348,6 @@ fn count(
 }
 
 /// Used by the situations: whether an answered read returned something.
-pub(super) fn returned_something(operation: &Operation) -> bool {
+pub(super) fn returned_something(operation: &CollectionOperation) -> bool {
     operation.status == Status::Ok && !items(&operation.action.response).is_empty()
 }

@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use super::Operation;
+use super::CollectionOperation;
 use crate::history::{OpId, Status, TimeNs};
 
 /// Requests with the same argument, in the order of their invocation.
@@ -17,7 +17,7 @@ pub(super) struct Tries {
 }
 
 impl Tries {
-    pub(super) fn push(&mut self, op: OpId, operation: &Operation) {
+    pub(super) fn push(&mut self, op: OpId, operation: &CollectionOperation) {
         self.all.push(op);
         if operation.status != Status::Fail {
             self.begun.push(operation.invoked);

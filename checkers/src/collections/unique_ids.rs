@@ -1,12 +1,12 @@
 //! Ids: none is given out twice, at any node, before and after restarts.
 
-use super::{Call, Finding, History, TestResults, identities::Identities};
+use super::{Call, CollectionFinding, CollectionHistory, TestResults, identities::Identities};
 use crate::{
     history::{OpId, Status},
     verdict::Invariant,
 };
 
-pub(super) fn check(history: &History, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     let mut ids = Identities::default();
     let mut given: Vec<OpId> = Vec::new();
     for (op, operation) in history.numbered() {
@@ -19,7 +19,12 @@ pub(super) fn check(history: &History, results: &mut TestResults) {
         if first.is_none() {
             given.push(op);
         }
-        let broken = first.map(|first| (vec![first, op], Finding::GivenTwice { ops: [first, op] }));
+        let broken = first.map(|first| {
+            (
+                vec![first, op],
+                CollectionFinding::GivenTwice { ops: [first, op] },
+            )
+        });
         results.test(Invariant::UniqueIds, broken);
     }
 }

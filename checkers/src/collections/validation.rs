@@ -1,7 +1,7 @@
 //! Checks that each operation of a history makes sense by itself.
 
 use super::{
-    history::{Action, Call, History, Model, Operation, is_list, whole},
+    history::{Action, Call, CollectionHistory, CollectionOperation, Model, is_list, whole},
     logs, transactions,
 };
 use crate::{
@@ -25,7 +25,7 @@ pub enum HistoryError {
 }
 
 /// Checks every operation by itself.
-pub(crate) fn check(history: &History) -> Result<(), HistoryError> {
+pub(crate) fn check(history: &CollectionHistory) -> Result<(), HistoryError> {
     const PIECE: usize = 10_000;
     let pieces: Vec<_> = history.operations.chunks(PIECE).collect();
     let wrong = map_each(history.operations.len(), pieces, |piece| {
@@ -43,7 +43,7 @@ pub(crate) fn check(history: &History) -> Result<(), HistoryError> {
 }
 
 /// What is wrong with an operation, if anything.
-fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
+fn wrong(history: &CollectionHistory, operation: &CollectionOperation) -> Option<&'static str> {
     let Action {
         call,
         request,

@@ -3,13 +3,13 @@
 use super::{Describer, counted};
 use crate::{
     history::OpId,
-    verdict::{Difference, Finding},
+    verdict::{Difference, SiblingFinding},
 };
 
 impl Describer<'_> {
     /// What the answers that prove a finding should have been, by operation: what follows "it should".
-    pub(super) fn expected(&self, finding: &Finding) -> Vec<(OpId, String)> {
-        if let Finding::Diverged { reads, difference } = finding {
+    pub(super) fn expected(&self, finding: &SiblingFinding) -> Vec<(OpId, String)> {
+        if let SiblingFinding::Diverged { reads, difference } = finding {
             return self.expected_alike(*reads, difference).into();
         }
         let one = self
@@ -36,38 +36,38 @@ impl Describer<'_> {
     }
 
     /// The same for reads that lack a write.
-    fn expected_write(&self, finding: &Finding) -> Option<(OpId, String)> {
+    fn expected_write(&self, finding: &SiblingFinding) -> Option<(OpId, String)> {
         let (read, write, ignored) = match *finding {
-            Finding::UpdateLost {
+            SiblingFinding::UpdateLost {
                 read,
                 write,
                 ignored,
                 ..
             }
-            | Finding::WriteMissed {
+            | SiblingFinding::WriteMissed {
                 read,
                 write,
                 ignored,
             }
-            | Finding::ReadWentBack {
+            | SiblingFinding::ReadWentBack {
                 read,
                 write,
                 ignored,
                 ..
             } => (read, write, ignored),
-            Finding::ReadNotFollowed {
+            SiblingFinding::ReadNotFollowed {
                 read,
                 missed,
                 ignored,
                 ..
             }
-            | Finding::WritesReordered {
+            | SiblingFinding::WritesReordered {
                 read,
                 missed,
                 ignored,
                 ..
             } => (read, missed, ignored),
-            Finding::CauseMissed {
+            SiblingFinding::CauseMissed {
                 read,
                 ref chain,
                 ignored,
@@ -83,17 +83,17 @@ impl Describer<'_> {
     }
 
     /// The same for reads whose siblings are wrong in another way.
-    fn expected_siblings(&self, finding: &Finding) -> Option<(OpId, String)> {
+    fn expected_siblings(&self, finding: &SiblingFinding) -> Option<(OpId, String)> {
         let value = |op| self.value(op);
         Some(match *finding {
-            Finding::ThinAir { read, sibling, .. } => {
+            SiblingFinding::ThinAir { read, sibling, .. } => {
                 (read, format!("not have {}", self.sibling(read, sibling)))
             }
-            Finding::Duplicate {
+            SiblingFinding::Duplicate {
                 read,
                 siblings: [first, _],
             } => (read, format!("have {} once", self.sibling(read, first))),
-            Finding::Dominated {
+            SiblingFinding::Dominated {
                 read,
                 superseded,
                 by,
@@ -101,10 +101,10 @@ impl Describer<'_> {
                 read,
                 format!("have {} without {}", value(by), value(superseded)),
             ),
-            Finding::TooManySiblings { read, chains } => {
+            SiblingFinding::TooManySiblings { read, chains } => {
                 (read, format!("have {} at most", counted(chains)))
             }
-            Finding::SiblingDropped {
+            SiblingFinding::SiblingDropped {
                 read,
                 write,
                 beside,
@@ -113,10 +113,10 @@ impl Describer<'_> {
                 read,
                 format!("have both {} and {}", value(write), value(beside)),
             ),
-            Finding::CausalCycle { read, ref chain } => {
+            SiblingFinding::CausalCycle { read, ref chain } => {
                 (read, format!("not have {} yet", value(*chain.last()?)))
             }
-            Finding::Resurrected { read, write, .. } => {
+            SiblingFinding::Resurrected { read, write, .. } => {
                 (read, format!("not have {}", value(write)))
             }
             _ => return None,
@@ -124,16 +124,16 @@ impl Describer<'_> {
     }
 
     /// The same for reads that contradict the order of values.
-    fn expected_order(&self, finding: &Finding) -> Option<(OpId, String)> {
+    fn expected_order(&self, finding: &SiblingFinding) -> Option<(OpId, String)> {
         Some(match *finding {
-            Finding::ReadsCross { reads, writes } => {
+            SiblingFinding::ReadsCross { reads, writes } => {
                 let lacks = self.value(writes[1]);
                 let other = self.value(writes[0]);
                 let expectation = format!("have {lacks}, or {} {other}", self.read(reads[1]));
                 (reads[0], expectation)
             }
-            Finding::RegisterSplit { read } => (read, "have one value".to_owned()),
-            Finding::RegisterWentBack {
+            SiblingFinding::RegisterSplit { read } => (read, "have one value".to_owned()),
+            SiblingFinding::RegisterWentBack {
                 read, replaced_by, ..
             } => {
                 let value = self.value(replaced_by);
@@ -144,27 +144,27 @@ impl Describer<'_> {
     }
 
     /// The same for clocks, dots and contexts.
-    fn expected_version(&self, finding: &Finding) -> Option<(OpId, String)> {
+    fn expected_version(&self, finding: &SiblingFinding) -> Option<(OpId, String)> {
         Some(match *finding {
-            Finding::ClockNotAbove { lower, upper, .. } => {
+            SiblingFinding::ClockNotAbove { lower, upper, .. } => {
                 let other = self.value(lower);
                 (upper, format!("have a clock above that of {other}"))
             }
-            Finding::FalseDominance { lower, upper } => {
+            SiblingFinding::FalseDominance { lower, upper } => {
                 let other = self.value(lower);
                 (upper, format!("not have a clock above that of {other}"))
             }
-            Finding::NotAdvanced { write } => (
+            SiblingFinding::NotAdvanced { write } => (
                 write,
                 format!("have a clock above its context {}", self.context(write)),
             ),
-            Finding::SharedVersion {
+            SiblingFinding::SharedVersion {
                 writes: [first, second],
             } => {
                 let other = self.value(first);
                 (second, format!("have another version than {other}"))
             }
-            Finding::VersionChanged {
+            SiblingFinding::VersionChanged {
                 write,
                 known_from,
                 read,
@@ -172,22 +172,22 @@ impl Describer<'_> {
                 let version = self.version_in(known_from, write);
                 (read, format!("have {} with {version}", self.value(write)))
             }
-            Finding::OrderedAnswer { read, .. } => {
+            SiblingFinding::OrderedAnswer { read, .. } => {
                 let expectation = "have clocks of which none is above another";
                 (read, expectation.to_owned())
             }
-            Finding::ContextOmitsDot { read, sibling } => {
+            SiblingFinding::ContextOmitsDot { read, sibling } => {
                 let value = self.sibling(read, sibling);
                 (read, format!("have a context that covers {value}"))
             }
-            Finding::ContextShrank { earlier, read } => {
+            SiblingFinding::ContextShrank { earlier, read } => {
                 let context = self.context(earlier);
                 (read, format!("have a context that covers {context}"))
             }
-            Finding::DotInOwnPast { write } => {
+            SiblingFinding::DotInOwnPast { write } => {
                 (write, "have a past without its own dot".to_owned())
             }
-            Finding::CounterNotGrown { earlier, later } => {
+            SiblingFinding::CounterNotGrown { earlier, later } => {
                 let version = self.version(earlier);
                 (later, format!("have a larger counter than {version}"))
             }

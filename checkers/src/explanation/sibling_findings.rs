@@ -5,22 +5,22 @@ use crate::{
     history::OpId,
     object_model::ObjectModel,
     shown,
-    verdict::{Difference, Finding, ThinAir},
+    verdict::{Difference, SiblingFinding, ThinAir},
 };
 
 impl Describer<'_> {
     /// Explains a finding about this key.
     #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
-    pub(super) fn explain(&self, finding: &Finding, key: &str) -> Explanation {
+    pub(super) fn explain(&self, finding: &SiblingFinding, key: &str) -> Explanation {
         let value = |op| self.value(op);
         let reader = |op| self.reader(op);
         match *finding {
-            Finding::ThinAir {
+            SiblingFinding::ThinAir {
                 read,
                 sibling,
                 origin,
             } => self.thin_air(read, sibling, origin, key),
-            Finding::Duplicate {
+            SiblingFinding::Duplicate {
                 read,
                 siblings: [first, _],
             } => kinds::DUPLICATE_SIBLING.explain(format!(
@@ -28,7 +28,7 @@ impl Describer<'_> {
                 reader(read),
                 self.sibling(read, first)
             )),
-            Finding::Dominated {
+            SiblingFinding::Dominated {
                 read,
                 superseded,
                 by,
@@ -49,13 +49,13 @@ impl Describer<'_> {
                         }
                     })
             }
-            Finding::TooManySiblings { read, chains } => {
+            SiblingFinding::TooManySiblings { read, chains } => {
                 let returned = self.answered(read).map_or(0, |read| read.siblings.len());
                 kinds::SIBLING_EXPLOSION
                     .explain(format!("{} returned {} for key {key}, but at most {chains} can be concurrent", reader(read), counted(returned)))
                     .with("Every other write is covered by the context of its own client's next write")
             }
-            Finding::SiblingDropped {
+            SiblingFinding::SiblingDropped {
                 read,
                 write,
                 seen_by,
@@ -86,7 +86,7 @@ impl Describer<'_> {
                     .with_all(self.why_siblings_are_required())
                     .with_all(self.took_effect(write, seen_by))
             }
-            Finding::UpdateLost {
+            SiblingFinding::UpdateLost {
                 read,
                 write,
                 seen_by,
@@ -111,7 +111,7 @@ impl Describer<'_> {
                     .with(self.not_superseded(read, write, ignored))
                     .with_all(self.took_effect(write, seen_by))
             }
-            Finding::Resurrected {
+            SiblingFinding::Resurrected {
                 read,
                 write,
                 by,
@@ -124,11 +124,11 @@ impl Describer<'_> {
                     value(by)
                 ))
                 .with(format!("It was already gone in {}", self.read(seen_by))),
-            Finding::Diverged {
+            SiblingFinding::Diverged {
                 reads,
                 ref difference,
             } => self.diverged(reads, difference, key),
-            Finding::ClockNotAbove {
+            SiblingFinding::ClockNotAbove {
                 lower,
                 through,
                 upper,
@@ -143,7 +143,7 @@ impl Describer<'_> {
                         ObjectModel::Replica => format!("{new} was written directly after {}, which returned {old}", self.source(through)),
                     })
             }
-            Finding::FalseDominance { lower, upper } => {
+            SiblingFinding::FalseDominance { lower, upper } => {
                 let old = value(lower);
                 let new = value(upper);
                 let why = match self.history.header.model {
@@ -160,7 +160,7 @@ impl Describer<'_> {
                     .with(format!("{new} has {}, and {old} has {}", self.version(upper), self.version(lower)))
                     .with(why)
             }
-            Finding::NotAdvanced { write } => kinds::CLOCK_NOT_ADVANCED
+            SiblingFinding::NotAdvanced { write } => kinds::CLOCK_NOT_ADVANCED
                 .explain(format!(
                     "{} got a version on key {key} that does not dominate the context of its write",
                     value(write)
@@ -170,7 +170,7 @@ impl Describer<'_> {
                     self.context(write),
                     self.version(write)
                 )),
-            Finding::SharedVersion {
+            SiblingFinding::SharedVersion {
                 writes: [first, second],
             } => kinds::REUSED_VERSION.explain(format!(
                 "{} and {} on key {key} both got {}",
@@ -178,7 +178,7 @@ impl Describer<'_> {
                 value(second),
                 self.version(first)
             )),
-            Finding::VersionChanged {
+            SiblingFinding::VersionChanged {
                 write,
                 known_from,
                 read,
@@ -200,7 +200,7 @@ impl Describer<'_> {
                         self.version_in(known_from, write)
                     ))
             }
-            Finding::OrderedAnswer {
+            SiblingFinding::OrderedAnswer {
                 read,
                 siblings: [low, high],
             } => kinds::ORDERED_SIBLINGS
@@ -215,7 +215,7 @@ impl Describer<'_> {
                     self.sibling_version(read, low),
                     self.sibling_version(read, high)
                 )),
-            Finding::ContextOmitsDot { read, sibling } => kinds::INCOMPLETE_CONTEXT
+            SiblingFinding::ContextOmitsDot { read, sibling } => kinds::INCOMPLETE_CONTEXT
                 .explain(format!(
                     "{} returned {} for key {key} with a context that does not cover it",
                     reader(read),
@@ -226,7 +226,7 @@ impl Describer<'_> {
                     self.context(read),
                     self.sibling_version(read, sibling)
                 )),
-            Finding::ContextShrank { earlier, read } => kinds::INCOMPLETE_CONTEXT
+            SiblingFinding::ContextShrank { earlier, read } => kinds::INCOMPLETE_CONTEXT
                 .explain(format!(
                     "{} returned a context for key {key} that lacks part of an earlier one",
                     reader(read)
@@ -237,20 +237,20 @@ impl Describer<'_> {
                     self.read(earlier),
                     self.context(earlier)
                 )),
-            Finding::DotInOwnPast { write } => kinds::DOT_IN_OWN_PAST
+            SiblingFinding::DotInOwnPast { write } => kinds::DOT_IN_OWN_PAST
                 .explain(format!(
                     "the version of {} on key {key} supersedes itself",
                     value(write)
                 ))
                 .with(format!("It has {}", self.version(write))),
-            Finding::CounterNotGrown { earlier, later } => {
+            SiblingFinding::CounterNotGrown { earlier, later } => {
                 let old = value(earlier);
                 let new = value(later);
                 kinds::VERSION_REGRESSION
                     .explain(format!("{new} was written to key {key} after {old}, but its dot has no larger counter"))
                     .with(format!("{new} has {}, and {old} has {}", self.version(later), self.version(earlier)))
             }
-            Finding::ReadsCross {
+            SiblingFinding::ReadsCross {
                 reads: [first, second],
                 writes: [one, other],
             } => {
@@ -260,7 +260,7 @@ impl Describer<'_> {
                     .explain(format!("one read of key {key} saw {one} without {other}, and another saw {other} without {one}"))
                     .with(format!("Whichever of {} and {} came second must see both", self.read(first), self.read(second)))
             }
-            Finding::WriteMissed {
+            SiblingFinding::WriteMissed {
                 read,
                 write,
                 ignored,
@@ -283,7 +283,7 @@ impl Describer<'_> {
                     ))
                     .with(self.not_superseded(read, write, ignored))
             }
-            Finding::ReadWentBack {
+            SiblingFinding::ReadWentBack {
                 earlier,
                 read,
                 write,
@@ -296,7 +296,7 @@ impl Describer<'_> {
                 ))
                 .with(format!("The earlier one is {}", self.read(earlier)))
                 .with(self.not_superseded(read, write, ignored)),
-            Finding::WritesReordered {
+            SiblingFinding::WritesReordered {
                 read,
                 missed,
                 saw,
@@ -310,7 +310,7 @@ impl Describer<'_> {
                 ))
                 .with(self.completed_before(missed, saw))
                 .with_all(ignored.map(|_| self.not_superseded(read, missed, ignored))),
-            Finding::ReadNotFollowed {
+            SiblingFinding::ReadNotFollowed {
                 read,
                 missed,
                 seen_by,
@@ -331,7 +331,7 @@ impl Describer<'_> {
                     ))
                     .with(self.not_superseded(read, missed, ignored))
             }
-            Finding::CauseMissed {
+            SiblingFinding::CauseMissed {
                 read,
                 ref chain,
                 ignored,
@@ -346,7 +346,7 @@ impl Describer<'_> {
                     .with(self.chain(chain))
                     .with(self.not_superseded(read, write, ignored))
             }
-            Finding::CausalCycle { read, ref chain } => {
+            SiblingFinding::CausalCycle { read, ref chain } => {
                 let write = chain.last().copied().unwrap_or(read);
                 kinds::FUTURE_READ
                     .explain(format!(
@@ -356,12 +356,12 @@ impl Describer<'_> {
                     ))
                     .with(self.chain(chain))
             }
-            Finding::RegisterSplit { read } => kinds::UNEXPECTED_SIBLINGS.explain(format!(
+            SiblingFinding::RegisterSplit { read } => kinds::UNEXPECTED_SIBLINGS.explain(format!(
                 "{} returned {} for key {key}, but an atomic register holds one value",
                 reader(read),
                 self.result(read)
             )),
-            Finding::RegisterWentBack {
+            SiblingFinding::RegisterWentBack {
                 read,
                 first_done,
                 replaced_by,
@@ -376,7 +376,7 @@ impl Describer<'_> {
                 ))
                 .with_all(first_done.map(|first| self.completed_before(first, begun)))
                 .with(self.completed_before(done, read)),
-            Finding::RegisterCircle { ref steps } => kinds::NOT_LINEARIZABLE
+            SiblingFinding::RegisterCircle { ref steps } => kinds::NOT_LINEARIZABLE
                 .explain(format!(
                     "no order of the writes to key {key} explains all reads"
                 ))

@@ -10,9 +10,9 @@ use super::{
     transactions,
 };
 use crate::{
-    collections::history::{History as Collections, Model},
+    collections::history::{CollectionHistory, Model},
     history::History,
-    registers::history::History as Registers,
+    registers::history::RegisterHistory,
     transactions::version_4,
 };
 
@@ -22,11 +22,11 @@ pub enum AnyHistory {
     /// A history of siblings.
     Siblings(History),
     /// A history of registers.
-    Registers(Registers),
+    Registers(RegisterHistory),
     /// A history of an echo, of ids, a set, a counter or logs.
-    Collections(Collections),
+    Collections(CollectionHistory),
     /// A history of transactions.
-    Transactions(crate::transactions::history::History),
+    Transactions(crate::transactions::history::TransactionHistory),
 }
 
 /// Reads a history of any object and any version that this build knows.

@@ -25,7 +25,9 @@ use super::{
 };
 use crate::{
     claim::Claim,
-    collections::history::{Action, Call, History, Model, Operation, Tables, is_keyed},
+    collections::history::{
+        Action, Call, CollectionHistory, CollectionOperation, Model, Tables, is_keyed,
+    },
     history::{Data, Header, Name, OpId, Status, TimeNs},
     interned::Interned,
 };
@@ -72,7 +74,7 @@ struct OperationLine {
 /// # Errors
 ///
 /// When the writer fails, or an operation or a fault refers to a name that the history does not have.
-pub fn write_collections(history: &History, writer: &mut dyn Write) -> io::Result<()> {
+pub fn write_collections(history: &CollectionHistory, writer: &mut dyn Write) -> io::Result<()> {
     let nameless = || {
         let problem = "an operation refers to a client or node without a name";
         io::Error::new(io::ErrorKind::InvalidInput, problem)
@@ -119,7 +121,7 @@ pub fn write_collections(history: &History, writer: &mut dyn Write) -> io::Resul
 pub(super) fn read(
     header: HeaderLine,
     mut lines: Lines<impl BufRead>,
-) -> Result<History, FormatError> {
+) -> Result<CollectionHistory, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
     let mut operations = Operations::after(0, Interned::default(), ());
     operations.read_all(lines, header.operations)?;
@@ -145,12 +147,12 @@ impl LineFormat for Action {
         expected: u64,
         names: &mut Interned,
         (): &mut (),
-    ) -> Result<Operation, FormatError> {
+    ) -> Result<CollectionOperation, FormatError> {
         let read: OperationLine = line.parse()?;
         line.expect_number(expected, read.op)?;
         let of_log = matches!(read.call.0, Call::Send | Call::Poll);
         let pack = |data: Data| if of_log { data.pack() } else { data };
-        Ok(Operation {
+        Ok(CollectionOperation {
             client: names.clients.number(read.client.as_str()),
             node: names.nodes.number(read.node.as_str()),
             key: names
@@ -168,7 +170,7 @@ impl LineFormat for Action {
         })
     }
 
-    fn join((): &mut (), (): (), _operations: &mut [Operation]) -> bool {
+    fn join((): &mut (), (): (), _operations: &mut [CollectionOperation]) -> bool {
         true
     }
 }

@@ -40,7 +40,7 @@ use crate::{
     numbers::make_numbers_exact,
     registers::{
         CLAIMS,
-        history::{Action, History, Interner, Operation, Tables, ValueId},
+        history::{Action, Interner, RegisterHistory, RegisterOperation, Tables, ValueId},
     },
 };
 
@@ -163,7 +163,7 @@ const fn is_false(flag: &bool) -> bool {
 ///
 /// When the writer fails, a fault refers to a name that the history does not have, or its times are
 /// not nanoseconds.
-pub fn write_registers(history: &History, writer: &mut dyn Write) -> io::Result<()> {
+pub fn write_registers(history: &RegisterHistory, writer: &mut dyn Write) -> io::Result<()> {
     let invalid = |problem: String| io::Error::new(io::ErrorKind::InvalidInput, problem);
     if history.header.clock != Clock::Nanoseconds {
         return Err(invalid(
@@ -194,7 +194,11 @@ pub fn write_registers(history: &History, writer: &mut dyn Write) -> io::Result<
     writer.flush()
 }
 
-fn operation_line(history: &History, op: OpId, operation: &Operation) -> OperationLine {
+fn operation_line(
+    history: &RegisterHistory,
+    op: OpId,
+    operation: &RegisterOperation,
+) -> OperationLine {
     let value = |id: ValueId| history.value(id).clone();
     OperationLine {
         op,
@@ -233,7 +237,7 @@ fn operation_line(history: &History, op: OpId, operation: &Operation) -> Operati
 pub(super) fn read(
     header: HeaderLine,
     mut lines: Lines<impl BufRead>,
-) -> Result<History, FormatError> {
+) -> Result<RegisterHistory, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
     let mut state = RegisterParserState::default();
     let initial = equal(&mut state.values, header.initial);
@@ -279,7 +283,7 @@ impl LineFormat for Action {
         expected: u64,
         names: &mut Interned,
         state: &mut RegisterParserState,
-    ) -> Result<Operation, FormatError> {
+    ) -> Result<RegisterOperation, FormatError> {
         if let Some(operation) = plain(line.text, expected, names, state) {
             return Ok(operation);
         }
@@ -302,7 +306,7 @@ impl LineFormat for Action {
             state.most_stale.extend(most);
         }
         let node = read.node.as_ref();
-        Ok(Operation {
+        Ok(RegisterOperation {
             client: names.clients.number(read.client.as_str()),
             node: node.map_or(0, |node| names.nodes.number(node.as_str())),
             key: names.keys.number(read.key.as_str()),
@@ -316,7 +320,7 @@ impl LineFormat for Action {
     fn join(
         state: &mut RegisterParserState,
         next: RegisterParserState,
-        operations: &mut [Operation],
+        operations: &mut [RegisterOperation],
     ) -> bool {
         let placed = state.placed.or(next.placed);
         if placed != next.placed {
@@ -348,7 +352,7 @@ fn plain(
     expected: u64,
     names: &mut Interned,
     state: &mut RegisterParserState,
-) -> Option<Operation> {
+) -> Option<RegisterOperation> {
     let values = &mut state.values;
     let fields = Fields::of(text, expected, |text, _| {
         let mut value = None;
@@ -428,14 +432,14 @@ mod tests {
         history::{Fault, FaultKind},
     };
 
-    fn history() -> History {
+    fn history() -> RegisterHistory {
         let mut names = Interner::default();
         let initial = names.value(&Json::Null);
         let [three, four] = [json!(3), json!({"a": [1.5]})].map(|value| names.value(&value));
         let mut operations = Vec::new();
         let mut add = |names: &mut Interner, action, status: Status| {
             let number = operations.len() as u64;
-            operations.push(Operation {
+            operations.push(RegisterOperation {
                 client: names.client(&format!("c{}", number % 2)),
                 node: names.node(&format!("n{}", number % 3)),
                 key: names.key("x"),
@@ -470,13 +474,13 @@ mod tests {
         history
     }
 
-    fn text(history: &History) -> String {
+    fn text(history: &RegisterHistory) -> String {
         let mut bytes = Vec::new();
         write_registers(history, &mut bytes).unwrap();
         String::from_utf8(bytes).unwrap()
     }
 
-    fn read_back(text: &str) -> Result<History, String> {
+    fn read_back(text: &str) -> Result<RegisterHistory, String> {
         match read_recorded(text.as_bytes()) {
             Ok(AnyHistory::Registers(history)) => Ok(history),
             Ok(_) => Err("another object".to_owned()),

@@ -40,7 +40,7 @@ use super::{
 use crate::{
     history::{Name, OpId, Operation, Status, TimeNs},
     interned::Interned,
-    transactions::{builder::Builder, details::Details, history::History, level::Level},
+    transactions::{builder::Builder, details::Details, history::TransactionHistory, level::Level},
 };
 
 #[derive(Serialize, Deserialize)]
@@ -77,7 +77,10 @@ struct OperationLine {
 }
 
 /// Writes the history of a run. The same history gives the same bytes.
-pub(crate) fn write_transactions(history: &History, writer: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write_transactions(
+    history: &TransactionHistory,
+    writer: &mut dyn Write,
+) -> io::Result<()> {
     let imported = || {
         io::Error::new(
             io::ErrorKind::Unsupported,
@@ -126,7 +129,7 @@ pub(crate) fn write_transactions(history: &History, writer: &mut dyn Write) -> i
 pub(super) fn read(
     header: HeaderLine,
     mut lines: Lines<impl BufRead>,
-) -> Result<History, FormatError> {
+) -> Result<TransactionHistory, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
     let mut builder = Builder::default();
     let mut names = Interned::default();

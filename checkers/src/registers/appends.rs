@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 use super::{
     history::{Action, ValueId},
     observed::{Local, Obstacle, Proof, Register},
-    verdict::Finding,
+    verdict::RegisterFinding,
 };
 
 /// The strings from which the values of one key are made.
@@ -78,7 +78,7 @@ pub(super) fn resolve(register: &mut Register<'_>) -> Result<(), Obstacle> {
 
 fn garbled(register: &Register<'_>, local: Local, against: Option<Local>) -> Proof {
     let id = |local: Local| register.id(local);
-    let finding = Finding::Garbled {
+    let finding = RegisterFinding::Garbled {
         op: id(local),
         against: against.map(id),
     };

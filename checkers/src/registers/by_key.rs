@@ -1,6 +1,6 @@
 //! The operations of a history that count, grouped by key.
 
-use super::{history::History, observed::RelevantOperation};
+use super::{history::RegisterHistory, observed::RelevantOperation};
 
 /// The operations that count, grouped by key.
 pub(super) struct ByKey {
@@ -9,7 +9,7 @@ pub(super) struct ByKey {
 }
 
 impl ByKey {
-    pub(super) fn of(history: &History) -> Self {
+    pub(super) fn of(history: &RegisterHistory) -> Self {
         let counting = || {
             let operations = history.numbered();
             operations.filter(|(_, operation)| operation.counts())

@@ -16,7 +16,7 @@ use crate::sorting::Order;
 
 use super::{
     Budget,
-    history::{Action, History, OpId, Operation, Time, ValueId},
+    history::{Action, OpId, RegisterHistory, RegisterOperation, Time, ValueId},
     search::{SearchResult, Subhistory, search},
     verdict::Start,
 };
@@ -38,7 +38,7 @@ const ALL_STEPS: u64 = 50_000_000;
 const MAX_TEXT_LENGTH: usize = 20_000;
 
 struct Shrinker<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     steps_left: u64,
     whole: bool,
     /// The latest completion that may prove a violation.
@@ -48,7 +48,7 @@ struct Shrinker<'h> {
 /// Reduces `part`, which has no valid order. Returns the smallest part found that still has none,
 /// and the operation at which this shows.
 pub(super) fn smallest(
-    history: &History,
+    history: &RegisterHistory,
     mut part: Subhistory,
     mut stuck: OpId,
 ) -> (Subhistory, OpId) {
@@ -76,7 +76,7 @@ pub(super) fn smallest(
 
 /// Looks for a violation among the operations just before one completes. Also returns the number of steps.
 pub(super) fn refute_near(
-    history: &History,
+    history: &RegisterHistory,
     whole: &Subhistory,
     mut stuck: OpId,
     steps: u64,
@@ -101,7 +101,7 @@ pub(super) fn refute_near(
 }
 
 /// Reduces a part that is already a proof; `None` if nothing can be left out.
-pub(super) fn smaller(history: &History, part: &Subhistory) -> Option<(Subhistory, OpId)> {
+pub(super) fn smaller(history: &RegisterHistory, part: &Subhistory) -> Option<(Subhistory, OpId)> {
     let mut shrinking = Shrinker {
         history,
         steps_left: ALL_STEPS,
@@ -124,7 +124,7 @@ pub(super) fn smaller(history: &History, part: &Subhistory) -> Option<(Subhistor
         })
 }
 
-fn short_texts(history: &History, part: &Subhistory) -> bool {
+fn short_texts(history: &RegisterHistory, part: &Subhistory) -> bool {
     let action = |op: &OpId| history.operations[op.at()].action;
     let actions = || part.operations.iter().map(action);
     if !actions().any(|action| matches!(action, Action::Append(_))) {
@@ -142,7 +142,7 @@ fn short_texts(history: &History, part: &Subhistory) -> bool {
 }
 
 impl<'h> Shrinker<'h> {
-    fn operation(&self, op: OpId) -> &'h Operation {
+    fn operation(&self, op: OpId) -> &'h RegisterOperation {
         &self.history.operations[op.at()]
     }
 
@@ -257,7 +257,7 @@ impl<'h> Shrinker<'h> {
     }
 }
 
-fn observes_only(operation: &Operation) -> bool {
+fn observes_only(operation: &RegisterOperation) -> bool {
     matches!(
         operation.action,
         Action::Read(_) | Action::CompareAndSet { swapped: false, .. }
@@ -265,7 +265,7 @@ fn observes_only(operation: &Operation) -> bool {
 }
 
 /// The values that an operation names.
-fn names(operation: &Operation) -> Vec<ValueId> {
+fn names(operation: &RegisterOperation) -> Vec<ValueId> {
     match operation.action {
         Action::Read(value) => value.into_iter().collect(),
         Action::Write(value) | Action::Append(value) => vec![value],
@@ -274,7 +274,11 @@ fn names(operation: &Operation) -> Vec<ValueId> {
 }
 
 /// The part without these operations; `None` if leaving them out is not sound.
-pub(super) fn without(history: &History, part: &Subhistory, group: &[OpId]) -> Option<Subhistory> {
+pub(super) fn without(
+    history: &RegisterHistory,
+    part: &Subhistory,
+    group: &[OpId],
+) -> Option<Subhistory> {
     let operation = |op: &OpId| &history.operations[op.at()];
     let rest: Vec<OpId> = part
         .operations
@@ -327,7 +331,7 @@ pub(super) fn without(history: &History, part: &Subhistory, group: &[OpId]) -> O
     })
 }
 
-fn writes(operation: &Operation, value: ValueId) -> bool {
+fn writes(operation: &RegisterOperation, value: ValueId) -> bool {
     match operation.action {
         Action::Write(written) => written == value,
         Action::CompareAndSet { new, swapped, .. } => swapped && new == value,
@@ -336,7 +340,7 @@ fn writes(operation: &Operation, value: ValueId) -> bool {
 }
 
 /// False when an append of `value` certainly left no trace in what the operation observed.
-fn may_contain(history: &History, operation: &Operation, value: ValueId) -> bool {
+fn may_contain(history: &RegisterHistory, operation: &RegisterOperation, value: ValueId) -> bool {
     let observed = match operation.action {
         Action::Read(Some(observed)) => observed,
         Action::CompareAndSet { expected, .. } => expected,
@@ -352,7 +356,7 @@ fn may_contain(history: &History, operation: &Operation, value: ValueId) -> bool
 }
 
 /// Sorts evidence by invocation, and removes duplicates.
-pub(super) fn sort_by_invocation(history: &History, evidence: &mut Vec<OpId>) {
+pub(super) fn sort_by_invocation(history: &RegisterHistory, evidence: &mut Vec<OpId>) {
     evidence.order_by_key(|op| (history.operations[op.at()].invoked, *op));
     evidence.dedup();
 }

@@ -1,42 +1,49 @@
 //! What operations on registers should have found, in a few words beside each.
 
 use super::{
-    history::{Action, History, OpId},
-    verdict::{Finding, Violation},
+    history::{Action, OpId, RegisterHistory},
+    verdict::{RegisterFinding, RegisterViolation},
 };
 use crate::{relations::precedes, shown};
 
 /// What the answers that prove a violation should have been, by operation: what follows "it should".
-pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
+pub(super) fn expected(
+    history: &RegisterHistory,
+    violation: &RegisterViolation,
+) -> Vec<(OpId, String)> {
     let not = |op: OpId| format!("not find {}", history.observed(op));
     let value = |id| shown::value(history.value(id));
     let (op, expectation) = match violation.finding.what {
-        Finding::NeverWritten { op, value: id, .. } => (op, format!("not find {}", value(id))),
-        Finding::BeforeItsWrite { op, .. } | Finding::Circle { op } => {
+        RegisterFinding::NeverWritten { op, value: id, .. } => {
+            (op, format!("not find {}", value(id)))
+        }
+        RegisterFinding::BeforeItsWrite { op, .. } | RegisterFinding::Circle { op } => {
             (op, format!("{} yet", not(op)))
         }
-        Finding::ReplacedTwice { ops: [_, second] } => (second, "not find it any more".to_owned()),
-        Finding::Stale { op, .. } | Finding::TooOld { op, .. } => {
+        RegisterFinding::ReplacedTwice { ops: [_, second] } => {
+            (second, "not find it any more".to_owned())
+        }
+        RegisterFinding::Stale { op, .. } | RegisterFinding::TooOld { op, .. } => {
             (op, format!("{} any more", not(op)))
         }
-        Finding::Diverged { reads: [_, second] } => {
+        RegisterFinding::Diverged { reads: [_, second] } => {
             (second, "agree with the other read".to_owned())
         }
-        Finding::LostUpdate { read, by, .. } => {
+        RegisterFinding::LostUpdate { read, by, .. } => {
             let later = left_by(history, by).map(|left| format!("find {left} or a later value"));
             (
                 read,
                 later.unwrap_or_else(|| format!("{} any more", not(read))),
             )
         }
-        Finding::Garbled { op, .. } => (op, "find what the appends make".to_owned()),
-        Finding::CameBack { after, between, .. } => {
+        RegisterFinding::Garbled { op, .. } => (op, "find what the appends make".to_owned()),
+        RegisterFinding::CameBack { after, between, .. } => {
             let later =
                 left_by(history, between[1]).map(|left| format!("find {left} or a later value"));
             let expectation = later.unwrap_or_else(|| format!("{} any more", not(after)));
             (after, expectation)
         }
-        Finding::NoOrder { op } => {
+        RegisterFinding::NoOrder { op } => {
             let left = match violation.evidence[..] {
                 [first, last] if last == op && precedes(history, first, last).is_some() => {
                     left_by(history, first)
@@ -52,7 +59,7 @@ pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, S
 }
 
 /// The value that a register held when this operation had taken effect, where that is known.
-fn left_by(history: &History, op: OpId) -> Option<String> {
+fn left_by(history: &RegisterHistory, op: OpId) -> Option<String> {
     let value = match history.operations[op.at()].action {
         Action::Read(value) => value?,
         Action::Write(value)

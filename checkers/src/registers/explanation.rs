@@ -6,8 +6,8 @@ use serde_json::{Value as Json, json};
 
 use super::{
     Budget,
-    history::{Action, History, HistoryError, OpId, Operation, Status},
-    verdict::{Figures, Finding, Verdict, Violation},
+    history::{Action, HistoryError, OpId, RegisterHistory, RegisterOperation, Status},
+    verdict::{Figures, RegisterFinding, RegisterVerdict, RegisterViolation},
     weaker::promised,
 };
 use crate::{
@@ -52,11 +52,11 @@ impl Object for Action {
         promised(promise.claim)
     }
 
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
+    fn judge(history: &RegisterHistory, promise: Promise) -> Result<RegisterVerdict, HistoryError> {
         super::judge_claim(history, promise.claim, Budget::default())
     }
 
-    fn keeps(history: &History, verdict: &Verdict) -> Vec<Claim> {
+    fn keeps(history: &RegisterHistory, verdict: &RegisterVerdict) -> Vec<Claim> {
         let violated = verdict.outcome == Outcome::Violated;
         let weaker = if violated && verdict.claim != Claim::Convergent {
             super::check_weaker_claims(history)
@@ -71,15 +71,15 @@ impl Object for Action {
         !matches!(self, Self::Read(_))
     }
 
-    fn explain(history: &History, violation: &Violation) -> Explanation {
+    fn explain(history: &RegisterHistory, violation: &RegisterViolation) -> Explanation {
         super::findings::explain(history, violation)
     }
 
-    fn told(history: &History, op: OpId) -> String {
+    fn told(history: &RegisterHistory, op: OpId) -> String {
         history.describe(op)
     }
 
-    fn step(history: &History, op: OpId, _numbers: Numbers<'_>) -> String {
+    fn step(history: &RegisterHistory, op: OpId, _numbers: Numbers<'_>) -> String {
         let [request, response] = Self::exchange(history, op, &|_| None);
         let operation = &history.operations[op.at()];
         let done = operation.completed.map_or(String::new(), |completed| {
@@ -91,15 +91,15 @@ impl Object for Action {
         }
     }
 
-    fn exchange(history: &History, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
+    fn exchange(history: &RegisterHistory, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
         history.request_and_response(op)
     }
 
-    fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
+    fn expected(history: &RegisterHistory, violation: &RegisterViolation) -> Vec<(OpId, String)> {
         super::expected::expected(history, violation)
     }
 
-    fn part(violation: &Violation, history: &History, op: OpId) -> &'static str {
+    fn part(violation: &RegisterViolation, history: &RegisterHistory, op: OpId) -> &'static str {
         let answered = history.operations[op.at()].status == Status::Ok;
         if answered && violation.finding.optional.contains(&op) {
             " (may have taken effect before the others)"
@@ -108,19 +108,22 @@ impl Object for Action {
         }
     }
 
-    fn links(history: &History, violation: &Violation) -> Vec<Link> {
+    fn links(history: &RegisterHistory, violation: &RegisterViolation) -> Vec<Link> {
         links(history, violation)
     }
 
-    fn why_nothing_was_tested(_history: &History) -> &'static str {
+    fn why_nothing_was_tested(_history: &RegisterHistory) -> &'static str {
         "no operation observed anything, so nothing was tested"
     }
 
-    fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {
+    fn situations(
+        history: &RegisterHistory,
+        _verdict: &RegisterVerdict,
+    ) -> Vec<(&'static str, u64)> {
         super::situations::of(history)
     }
 
-    fn how_decided(verdict: &Verdict) -> Option<String> {
+    fn how_decided(verdict: &RegisterVerdict) -> Option<String> {
         let figures = &verdict.figures;
         let many = |count: u64| if count == 1 { "" } else { "s" };
         let zones = (figures.keys_by_zones > 0).then(|| {
@@ -142,7 +145,7 @@ impl Object for Action {
         (!parts.is_empty()).then(|| parts.join(", "))
     }
 
-    fn write_history(history: &History, writer: &mut dyn Write) -> io::Result<()> {
+    fn write_history(history: &RegisterHistory, writer: &mut dyn Write) -> io::Result<()> {
         crate::format::write_registers(history, writer)
     }
 
@@ -153,7 +156,7 @@ impl Object for Action {
 
 /// The links that the finding rests on: which operation saw what another wrote, and which one came
 /// first in time.
-fn links(history: &History, violation: &Violation) -> Vec<Link> {
+fn links(history: &RegisterHistory, violation: &RegisterViolation) -> Vec<Link> {
     let in_time = |from: OpId, to: OpId| {
         let relation = precedes(history, from, to)?;
         Some(Link { from, to, relation })
@@ -164,18 +167,18 @@ fn links(history: &History, violation: &Violation) -> Vec<Link> {
         relation: Relation::Visibility,
     };
     let mut links: Vec<Link> = match &violation.finding.what {
-        Finding::BeforeItsWrite { op, write } => in_time(*op, *write)
+        RegisterFinding::BeforeItsWrite { op, write } => in_time(*op, *write)
             .into_iter()
             .chain([visibility(*write, *op)])
             .collect(),
-        Finding::Stale { op, gone_by }
-        | Finding::TooOld { op, gone_by, .. }
-        | Finding::LostUpdate {
+        RegisterFinding::Stale { op, gone_by }
+        | RegisterFinding::TooOld { op, gone_by, .. }
+        | RegisterFinding::LostUpdate {
             read: op,
             by: gone_by,
             ..
         } => in_time(*gone_by, *op).into_iter().collect(),
-        Finding::CameBack {
+        RegisterFinding::CameBack {
             before,
             after,
             between: [first, second],
@@ -183,18 +186,18 @@ fn links(history: &History, violation: &Violation) -> Vec<Link> {
             let before = before.and_then(|before| in_time(before, *first));
             before.into_iter().chain(in_time(*second, *after)).collect()
         }
-        Finding::NeverWritten { .. }
-        | Finding::ReplacedTwice { .. }
-        | Finding::Circle { .. }
-        | Finding::Garbled { .. }
-        | Finding::Diverged { .. }
-        | Finding::NoOrder { .. } => Vec::new(),
+        RegisterFinding::NeverWritten { .. }
+        | RegisterFinding::ReplacedTwice { .. }
+        | RegisterFinding::Circle { .. }
+        | RegisterFinding::Garbled { .. }
+        | RegisterFinding::Diverged { .. }
+        | RegisterFinding::NoOrder { .. } => Vec::new(),
     };
     links.order_by_key(|link| (link.to, link.from));
     links
 }
 
-impl History {
+impl RegisterHistory {
     /// The value that an operation observed.
     pub(super) fn observed(&self, op: OpId) -> String {
         match self.operations[op.at()].action {
@@ -215,7 +218,7 @@ impl History {
     }
 
     /// `write of "a"`
-    pub(super) fn request(&self, operation: &Operation) -> String {
+    pub(super) fn request(&self, operation: &RegisterOperation) -> String {
         let value = |id| shown::value(self.value(id));
         match operation.action {
             Action::Read(None) => "read".to_owned(),

@@ -1,8 +1,8 @@
 //! Explains the findings of the register checkers.
 
 use super::{
-    history::{Action, History, OpId, Operation, Status, ValueId},
-    verdict::{Finding, Start, Violation},
+    history::{Action, OpId, RegisterHistory, RegisterOperation, Status, ValueId},
+    verdict::{RegisterFinding, RegisterViolation, Start},
 };
 use crate::{
     explanation::{Explanation, kinds, time},
@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Explains a violation.
-pub(super) fn explain(history: &History, violation: &Violation) -> Explanation {
+pub(super) fn explain(history: &RegisterHistory, violation: &RegisterViolation) -> Explanation {
     let key = shown::key(history.key_name(violation.key).as_str());
     Explainer {
         history,
@@ -22,8 +22,8 @@ pub(super) fn explain(history: &History, violation: &Violation) -> Explanation {
 }
 
 struct Explainer<'a> {
-    history: &'a History,
-    violation: &'a Violation,
+    history: &'a RegisterHistory,
+    violation: &'a RegisterViolation,
     key: &'a str,
 }
 
@@ -33,8 +33,10 @@ impl Explainer<'_> {
         let key = self.key;
         let describe = |op| self.history.describe(op);
         match self.violation.finding.what {
-            Finding::NeverWritten { op, value, failed } => self.never_written(op, value, failed),
-            Finding::BeforeItsWrite { op, write } => kinds::FUTURE_READ
+            RegisterFinding::NeverWritten { op, value, failed } => {
+                self.never_written(op, value, failed)
+            }
+            RegisterFinding::BeforeItsWrite { op, write } => kinds::FUTURE_READ
                 .explain(format!(
                     "{} before that value could be written",
                     self.observation(op)
@@ -43,11 +45,11 @@ impl Explainer<'_> {
                     "It had completed when {} was invoked",
                     describe(write)
                 )),
-            Finding::Circle { op } => kinds::FUTURE_READ.explain(format!(
+            RegisterFinding::Circle { op } => kinds::FUTURE_READ.explain(format!(
                 "{}, a value that can only be written after this operation",
                 self.observation(op)
             )),
-            Finding::ReplacedTwice {
+            RegisterFinding::ReplacedTwice {
                 ops: [first, second],
             } => kinds::LOST_UPDATE
                 .explain(format!(
@@ -60,8 +62,8 @@ impl Explainer<'_> {
                     describe(first),
                     describe(second)
                 )),
-            Finding::Stale { op, gone_by } => self.stale(op, gone_by),
-            Finding::CameBack {
+            RegisterFinding::Stale { op, gone_by } => self.stale(op, gone_by),
+            RegisterFinding::CameBack {
                 before,
                 after,
                 between: [first, second],
@@ -73,11 +75,11 @@ impl Explainer<'_> {
                     describe(first)
                 )
             })),
-            Finding::Garbled { op, against: None } => kinds::GARBAGE_READ.explain(format!(
+            RegisterFinding::Garbled { op, against: None } => kinds::GARBAGE_READ.explain(format!(
                 "{}, which no sequence of the appends produces",
                 self.observation(op)
             )),
-            Finding::Garbled {
+            RegisterFinding::Garbled {
                 op,
                 against: Some(other),
             } => kinds::INCOMPATIBLE_ORDER.explain(format!(
@@ -85,7 +87,7 @@ impl Explainer<'_> {
                 self.observation(op),
                 self.client(other)
             )),
-            Finding::Diverged {
+            RegisterFinding::Diverged {
                 reads: [first, second],
             } => kinds::DIVERGENCE
                 .explain(format!(
@@ -98,7 +100,7 @@ impl Explainer<'_> {
                     self.who(second),
                     self.observed(second)
                 )),
-            Finding::LostUpdate {
+            RegisterFinding::LostUpdate {
                 read,
                 write,
                 by,
@@ -122,7 +124,7 @@ impl Explainer<'_> {
                         )
                     }))
             }
-            Finding::TooOld {
+            RegisterFinding::TooOld {
                 op,
                 gone_by,
                 age,
@@ -132,7 +134,7 @@ impl Explainer<'_> {
                 time(age),
                 time(most)
             )),
-            Finding::NoOrder { op } => self
+            RegisterFinding::NoOrder { op } => self
                 .contradicting_pair(op)
                 .unwrap_or_else(|| self.no_order(op)),
         }
@@ -174,7 +176,7 @@ impl Explainer<'_> {
                 .with("If that write only timed out, it may have taken effect: record it as info");
         }
         let read = self.op(op);
-        let is_refused_cas = |other: &Operation| {
+        let is_refused_cas = |other: &RegisterOperation| {
             other.key == read.key
                 && read.completed.is_none_or(|ended| other.invoked <= ended)
                 && matches!(other.action, Action::CompareAndSet { new, swapped: false, .. } if new == value)
@@ -184,7 +186,7 @@ impl Explainer<'_> {
                 .explain(format!("{observation}, which only a refused cas had sent"))
                 .with(format!("That was {}", history.describe(cas)));
         }
-        let is_whole = |write: &Operation| match write.action {
+        let is_whole = |write: &RegisterOperation| match write.action {
             Action::Write(written) | Action::CompareAndSet { new: written, .. } => {
                 write.key == read.key
                     && read.completed.is_none_or(|ended| write.invoked <= ended)
@@ -286,7 +288,7 @@ impl Explainer<'_> {
         }
     }
 
-    fn op(&self, op: OpId) -> &Operation {
+    fn op(&self, op: OpId) -> &RegisterOperation {
         &self.history.operations[op.at()]
     }
 

@@ -21,10 +21,10 @@ pub type ValueId = u32;
 
 /// Everything that was recorded about a map from keys to registers. Its operations may be in any
 /// order.
-pub type History = history::History<Action>;
+pub type RegisterHistory = history::History<Action>;
 
 /// One operation of one client on a register.
-pub type Operation = history::Operation<Action>;
+pub type RegisterOperation = history::Operation<Action>;
 
 /// The values of a history, and the initial value of its registers.
 #[derive(Clone, Debug, PartialEq)]
@@ -78,7 +78,7 @@ pub enum Action {
     Append(ValueId),
 }
 
-impl Operation {
+impl RegisterOperation {
     /// True when the operation may have taken effect, or has observed something.
     pub(super) const fn counts(&self) -> bool {
         match self.status {
@@ -176,7 +176,7 @@ pub enum HistoryError {
     },
 }
 
-impl History {
+impl RegisterHistory {
     /// Checks that the history is consistent.
     ///
     /// # Errors
@@ -206,7 +206,11 @@ impl History {
         wrong.map_or(Ok(()), |op| Err(HistoryError::NoRead { op: *op }))
     }
 
-    fn validate_operation(&self, op: OpId, operation: &Operation) -> Result<(), HistoryError> {
+    fn validate_operation(
+        &self,
+        op: OpId,
+        operation: &RegisterOperation,
+    ) -> Result<(), HistoryError> {
         let within = |what, index: u32, names: usize| {
             if (index as usize) < names {
                 return Ok(());
@@ -333,9 +337,9 @@ impl Interner {
         origin: String,
         clock: Clock,
         initial: ValueId,
-        operations: Vec<Operation>,
-    ) -> History {
-        History {
+        operations: Vec<RegisterOperation>,
+    ) -> RegisterHistory {
+        RegisterHistory {
             header: Header {
                 origin,
                 clock,

@@ -1,7 +1,7 @@
 //! Finds the longest valid order of a register's operations, for reports. No verdict depends on it.
 
 use super::{
-    history::{History, OpId},
+    history::{OpId, RegisterHistory},
     observed::RelevantOperation,
     witness::Register,
 };
@@ -29,7 +29,7 @@ pub struct LongestOrder {
 
 impl LongestOrder {
     /// Searches among the operations of a key, and keeps the `last` steps of the result.
-    pub fn of(history: &History, key: u32, last: usize) -> Self {
+    pub fn of(history: &RegisterHistory, key: u32, last: usize) -> Self {
         let of_key = history
             .numbered()
             .filter(|(_, op)| op.key == key && op.counts());

@@ -53,9 +53,9 @@ mod zones;
 use std::collections::BTreeMap;
 
 pub use crate::linearize::Budget;
-pub use history::{History, HistoryError};
+pub use history::{HistoryError, RegisterHistory};
 pub use longest_order::LongestOrder;
-pub use verdict::{Verdict, Violation};
+pub use verdict::{RegisterVerdict, RegisterViolation};
 
 use crate::{
     by_claim::ByClaim,
@@ -68,7 +68,7 @@ use by_key::ByKey;
 use history::{Action, OpId, Status, ValueId};
 use observed::{Obstacle, Proof, RelevantOperation};
 use search::{SearchResult, Subhistory};
-use verdict::{Contradiction, Figures, Finding, Reason, Start, Unknown};
+use verdict::{Contradiction, Figures, Reason, RegisterFinding, Start, Unknown};
 use weaker::WeakerChecks;
 
 /// The claims that a store of registers can make. Each comes after all claims that it implies.
@@ -89,7 +89,7 @@ pub const CLAIMS: [Claim; 6] = [
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge(history: &History, budget: Budget) -> Result<Verdict, HistoryError> {
+pub fn judge(history: &RegisterHistory, budget: Budget) -> Result<RegisterVerdict, HistoryError> {
     check_each_key(check_key, history, budget)
 }
 
@@ -99,10 +99,10 @@ pub fn judge(history: &History, budget: Budget) -> Result<Verdict, HistoryError>
 ///
 /// When the history contradicts itself.
 pub fn judge_claim(
-    history: &History,
+    history: &RegisterHistory,
     claim: Claim,
     budget: Budget,
-) -> Result<Verdict, HistoryError> {
+) -> Result<RegisterVerdict, HistoryError> {
     if claim == Claim::Linearizable {
         return judge(history, budget);
     }
@@ -116,7 +116,7 @@ pub fn judge_claim(
 ///
 /// When the history contradicts itself.
 pub fn judge_all_claims(
-    history: &History,
+    history: &RegisterHistory,
     budget: Budget,
 ) -> Result<ByClaim<Action>, HistoryError> {
     let linearizable = judge(history, budget)?;
@@ -126,11 +126,11 @@ pub fn judge_all_claims(
 }
 
 /// Checks a valid history against the claims below linearizability.
-fn check_weaker_claims(history: &History) -> ByClaim<Action> {
+fn check_weaker_claims(history: &RegisterHistory) -> ByClaim<Action> {
     ByClaim::new(weaker_verdicts(history))
 }
 
-fn weaker_verdicts(history: &History) -> Vec<Verdict> {
+fn weaker_verdicts(history: &RegisterHistory) -> Vec<RegisterVerdict> {
     let examined = WeakerChecks::of(history);
     let weaker = CLAIMS.into_iter().filter(|claim| match claim {
         Claim::Linearizable => false,
@@ -142,7 +142,11 @@ fn weaker_verdicts(history: &History) -> Vec<Verdict> {
         .collect()
 }
 
-fn weaker_verdict(history: &History, examined: &WeakerChecks<'_>, claim: Claim) -> Verdict {
+fn weaker_verdict(
+    history: &RegisterHistory,
+    examined: &WeakerChecks<'_>,
+    claim: Claim,
+) -> RegisterVerdict {
     let mut verdict = examined.verdict(claim);
     name_failed_writes(history, &mut verdict.violations);
     verdict
@@ -153,20 +157,24 @@ fn weaker_verdict(history: &History, examined: &WeakerChecks<'_>, claim: Claim) 
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge_by_search(history: &History, budget: Budget) -> Result<Verdict, HistoryError> {
-    let search = |history: &History, key: u32, ops: &[RelevantOperation], budget: Budget| {
-        let mut of_key = KeyVerdict::of(ops);
-        of_key.search(history, key, ops, budget);
-        of_key
-    };
+pub fn judge_by_search(
+    history: &RegisterHistory,
+    budget: Budget,
+) -> Result<RegisterVerdict, HistoryError> {
+    let search =
+        |history: &RegisterHistory, key: u32, ops: &[RelevantOperation], budget: Budget| {
+            let mut of_key = KeyVerdict::of(ops);
+            of_key.search(history, key, ops, budget);
+            of_key
+        };
     check_each_key(search, history, budget)
 }
 
 fn check_each_key(
-    one: impl Fn(&History, u32, &[RelevantOperation], Budget) -> KeyVerdict + Sync,
-    history: &History,
+    one: impl Fn(&RegisterHistory, u32, &[RelevantOperation], Budget) -> KeyVerdict + Sync,
+    history: &RegisterHistory,
     budget: Budget,
-) -> Result<Verdict, HistoryError> {
+) -> Result<RegisterVerdict, HistoryError> {
     history.validate()?;
     let keys = ByKey::of(history);
     // A search goes through the operations again and again, so it pays to divide even a few hundred.
@@ -199,7 +207,7 @@ fn check_each_key(
         (true, false) => Outcome::Unknown,
         (true, true) => Outcome::Valid,
     };
-    Ok(Verdict {
+    Ok(RegisterVerdict {
         outcome,
         claim: Claim::Linearizable,
         replica_monotonic: false,
@@ -211,9 +219,9 @@ fn check_each_key(
 }
 
 /// Adds the failed write, if there is one, to each finding of a value that nothing wrote.
-fn name_failed_writes(history: &History, violations: &mut [Violation]) {
-    let unwritten = |violation: &Violation| match violation.finding.what {
-        Finding::NeverWritten { value, .. } => Some((violation.key, value)),
+fn name_failed_writes(history: &RegisterHistory, violations: &mut [RegisterViolation]) {
+    let unwritten = |violation: &RegisterViolation| match violation.finding.what {
+        RegisterFinding::NeverWritten { value, .. } => Some((violation.key, value)),
         _ => None,
     };
     let mut wanted: BTreeMap<(u32, ValueId), Option<OpId>> = violations
@@ -237,7 +245,7 @@ fn name_failed_writes(history: &History, violations: &mut [Violation]) {
     }
     for violation in violations {
         let found = unwritten(violation).and_then(|place| wanted.get(&place).copied().flatten());
-        if let Finding::NeverWritten { failed, .. } = &mut violation.finding.what {
+        if let RegisterFinding::NeverWritten { failed, .. } = &mut violation.finding.what {
             *failed = found;
             violation.evidence.extend(found);
             evidence::sort_by_invocation(history, &mut violation.evidence);
@@ -249,11 +257,16 @@ fn name_failed_writes(history: &History, violations: &mut [Violation]) {
 #[derive(Default)]
 struct KeyVerdict {
     figures: Figures,
-    violation: Option<Violation>,
+    violation: Option<RegisterViolation>,
     unknown: Option<Unknown>,
 }
 
-fn check_key(history: &History, key: u32, ops: &[RelevantOperation], budget: Budget) -> KeyVerdict {
+fn check_key(
+    history: &RegisterHistory,
+    key: u32,
+    ops: &[RelevantOperation],
+    budget: Budget,
+) -> KeyVerdict {
     let mut of_key = KeyVerdict::of(ops);
     match zones::check(history, ops) {
         Ok(()) => of_key.figures.keys_by_zones = 1,
@@ -279,7 +292,13 @@ impl KeyVerdict {
         of_key
     }
 
-    fn search(&mut self, history: &History, key: u32, ops: &[RelevantOperation], budget: Budget) {
+    fn search(
+        &mut self,
+        history: &RegisterHistory,
+        key: u32,
+        ops: &[RelevantOperation],
+        budget: Budget,
+    ) {
         self.figures.keys_by_search = 1;
         let all: Vec<OpId> = ops.iter().map(|operation| operation.op).collect();
         let (searched, whole, steps) =
@@ -289,7 +308,12 @@ impl KeyVerdict {
             SearchResult::Found => return,
             SearchResult::Stuck(op) => {
                 let (part, op) = evidence::smallest(history, whole, op);
-                self.violation = Some(violation(history, key, part, Finding::NoOrder { op }));
+                self.violation = Some(violation(
+                    history,
+                    key,
+                    part,
+                    RegisterFinding::NoOrder { op },
+                ));
                 return;
             }
             SearchResult::Steps => Reason::Steps {
@@ -306,7 +330,7 @@ impl KeyVerdict {
 
 /// Converts a proof found by zones to a violation, with less evidence if the search shows that some
 /// of it is not needed.
-fn explain(history: &History, key: u32, proof: Proof) -> Violation {
+fn explain(history: &RegisterHistory, key: u32, proof: Proof) -> RegisterViolation {
     let unknown = |op: &OpId| history.operations[op.at()].status == Status::Info;
     let mut operations = proof.evidence;
     operations.retain(|op| history.operations[op.at()].counts());
@@ -317,15 +341,20 @@ fn explain(history: &History, key: u32, proof: Proof) -> Violation {
         start: Start::Initial,
     };
     if let Some((smaller, op)) = evidence::smaller(history, &part) {
-        return violation(history, key, smaller, Finding::NoOrder { op });
+        return violation(history, key, smaller, RegisterFinding::NoOrder { op });
     }
     violation(history, key, part, proof.finding)
 }
 
-fn violation(history: &History, key: u32, part: Subhistory, finding: Finding) -> Violation {
+fn violation(
+    history: &RegisterHistory,
+    key: u32,
+    part: Subhistory,
+    finding: RegisterFinding,
+) -> RegisterViolation {
     let mut evidence = part.operations;
     evidence::sort_by_invocation(history, &mut evidence);
-    Violation {
+    RegisterViolation {
         invariant: Invariant::Linearizability,
         key,
         evidence,

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    history::{Action, History, OpId, Operation, Status, Time},
-    verdict::Finding,
+    history::{Action, OpId, RegisterHistory, RegisterOperation, Status, Time},
+    verdict::RegisterFinding,
 };
 use crate::index::{number, typed_index};
 
@@ -28,7 +28,7 @@ pub(super) struct RelevantOperation {
 }
 
 impl RelevantOperation {
-    pub(super) fn of((op, operation): (OpId, &Operation)) -> Self {
+    pub(super) fn of((op, operation): (OpId, &RegisterOperation)) -> Self {
         Self {
             op,
             action: operation.action,
@@ -49,7 +49,7 @@ pub(super) struct Proof {
     pub(super) evidence: Vec<OpId>,
     /// Compare-and-sets whose expected value does not matter for the proof.
     pub(super) waived: Vec<OpId>,
-    pub(super) finding: Finding,
+    pub(super) finding: RegisterFinding,
 }
 
 /// Why zones cannot show that a key is linearizable.
@@ -69,7 +69,7 @@ impl From<Proof> for Obstacle {
 
 /// The operations of one key, and the state that each of them observed.
 pub(super) struct Register<'h> {
-    pub(super) history: &'h History,
+    pub(super) history: &'h RegisterHistory,
     /// The operations that count.
     pub(super) ops: &'h [RelevantOperation],
     /// For each operation the state that it saw or replaced: the position of the operation that
@@ -188,7 +188,11 @@ impl Register<'_> {
         }
     }
 
-    pub(super) fn proof(&self, locals: impl IntoIterator<Item = Local>, finding: Finding) -> Proof {
+    pub(super) fn proof(
+        &self,
+        locals: impl IntoIterator<Item = Local>,
+        finding: RegisterFinding,
+    ) -> Proof {
         let evidence = self.evidence(&locals.into_iter().collect::<Vec<_>>());
         // If only a part of a block is in the evidence, the operations at its edges need no
         // explanation by what came before.
@@ -211,7 +215,7 @@ impl Register<'_> {
 
     /// The proof that an operation observed a value that nothing wrote.
     pub(super) fn never_written(&self, local: Local, value: u32) -> Proof {
-        let finding = Finding::NeverWritten {
+        let finding = RegisterFinding::NeverWritten {
             op: self.id(local),
             value,
             failed: None,

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::{
     evidence,
-    history::{Action, History, OpId, Time, ValueId},
+    history::{Action, OpId, RegisterHistory, Time, ValueId},
     observed::RelevantOperation,
     search::{SearchResult, Subhistory, search},
     verdict::Start,
@@ -22,7 +22,7 @@ const STEPS_PER_OPERATION: u64 = 300;
 
 /// The result, the part of the operations that it is about, and the number of steps.
 pub(super) fn decide(
-    history: &History,
+    history: &RegisterHistory,
     ops: &[RelevantOperation],
     whole: Subhistory,
     budget: Budget,
@@ -105,7 +105,7 @@ const fn before_and_after(action: Action) -> [Option<ValueId>; 2] {
 
 /// The first operation that found a value although no write of it can have come since the register held another, with
 /// the proof. O(n log n).
-fn unexplained(history: &History, ops: &[RelevantOperation]) -> Option<(Subhistory, OpId)> {
+fn unexplained(history: &RegisterHistory, ops: &[RelevantOperation]) -> Option<(Subhistory, OpId)> {
     if ops.iter().any(RelevantOperation::appends) {
         return None;
     }

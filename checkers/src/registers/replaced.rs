@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::history::{Action, History, OpId, Operation, Status, Time, ValueId};
+use super::history::{Action, OpId, RegisterHistory, RegisterOperation, Status, Time, ValueId};
 
 /// What a value stems from: a write, or the initial state if there is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,7 +72,7 @@ pub(super) struct KeyWrites {
 }
 
 /// The value that an operation may have written; `None` if it certainly wrote nothing.
-pub(super) fn written(operation: &Operation) -> Option<ValueId> {
+pub(super) fn written(operation: &RegisterOperation) -> Option<ValueId> {
     match operation.action {
         _ if operation.status == Status::Fail => None,
         Action::Write(value)
@@ -86,7 +86,7 @@ pub(super) fn written(operation: &Operation) -> Option<ValueId> {
 }
 
 /// An acknowledged write as [`Successors`] take it.
-pub(super) fn acknowledged(history: &History, op: OpId) -> Option<(Time, Time, OpId)> {
+pub(super) fn acknowledged(history: &RegisterHistory, op: OpId) -> Option<(Time, Time, OpId)> {
     let operation = &history.operations[op.at()];
     let ok = operation.status == Status::Ok && written(operation).is_some();
     ok.then_some((operation.invoked, operation.effective_by(), op))
@@ -94,7 +94,7 @@ pub(super) fn acknowledged(history: &History, op: OpId) -> Option<(Time, Time, O
 
 impl KeyWrites {
     /// Of the operations of one key.
-    pub(super) fn of(history: &History, ops: &[OpId]) -> Self {
+    pub(super) fn of(history: &RegisterHistory, ops: &[OpId]) -> Self {
         let mut values: BTreeMap<ValueId, Writes> = BTreeMap::new();
         for &op in ops {
             let operation = &history.operations[op.at()];

@@ -26,7 +26,7 @@
 use hashbrown::HashTable;
 
 use super::{
-    history::{History, OpId, Status, Time},
+    history::{OpId, RegisterHistory, Status, Time},
     states::{Effect, StateId, States, UNSEEN},
     verdict::Start,
 };
@@ -58,7 +58,7 @@ pub(super) enum SearchResult {
 
 impl Subhistory {
     /// All operations of a key.
-    pub(super) fn whole(history: &History, ops: &[OpId]) -> Self {
+    pub(super) fn whole(history: &RegisterHistory, ops: &[OpId]) -> Self {
         let unknown = |op: &OpId| history.operations[op.at()].status == Status::Info;
         Self {
             operations: ops.to_vec(),
@@ -70,7 +70,11 @@ impl Subhistory {
 }
 
 /// Searches for a valid order of the part's operations. Also returns the number of steps.
-pub(super) fn search(history: &History, part: &Subhistory, budget: Budget) -> (SearchResult, u64) {
+pub(super) fn search(
+    history: &RegisterHistory,
+    part: &Subhistory,
+    budget: Budget,
+) -> (SearchResult, u64) {
     let mut search = RegisterSearch::new(history, part, budget);
     let searched = search.run().err().unwrap_or(SearchResult::Found);
     (searched, search.steps)
@@ -173,7 +177,7 @@ impl Frontier {
 }
 
 impl<'h> RegisterSearch<'h> {
-    fn new(history: &'h History, part: &Subhistory, budget: Budget) -> Self {
+    fn new(history: &'h RegisterHistory, part: &Subhistory, budget: Budget) -> Self {
         let operation = |op: &OpId| &history.operations[op.at()];
         let actions = part.operations.iter().map(|op| operation(op).action);
         let mut states = States::of(history, &actions);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::sorting::Order;
 
-use super::history::{Action, History, Operation, Status, Time};
+use super::history::{Action, RegisterHistory, RegisterOperation, Status, Time};
 
 /// Operations that overlap a write of their key by another client.
 pub const CONCURRENT: &str = "operations beside a concurrent write of the key";
@@ -20,14 +20,14 @@ pub const REFUSED: &str = "compare-and-sets that were refused";
 pub const ELSEWHERE: &str = "reads at another node than the last write before them";
 
 /// How often each situation arose. O(operations · (log operations + those in flight at once)).
-pub(super) fn of(history: &History) -> Vec<(&'static str, u64)> {
+pub(super) fn of(history: &RegisterHistory) -> Vec<(&'static str, u64)> {
     let null = |value| history.value(value).is_null();
-    let count = |arose: &dyn Fn(&Operation) -> bool| {
+    let count = |arose: &dyn Fn(&RegisterOperation) -> bool| {
         let operations = history.operations.iter();
         operations.filter(|operation| arose(operation)).count() as u64
     };
-    let ok = |operation: &Operation| operation.status == Status::Ok;
-    let swaps = |operation: &Operation, took_effect: bool| matches!(operation.action, Action::CompareAndSet { swapped, .. } if swapped == took_effect);
+    let ok = |operation: &RegisterOperation| operation.status == Status::Ok;
+    let swaps = |operation: &RegisterOperation, took_effect: bool| matches!(operation.action, Action::CompareAndSet { swapped, .. } if swapped == took_effect);
     vec![
         (
             RETURNED,
@@ -77,7 +77,7 @@ pub(super) fn of(history: &History) -> Vec<(&'static str, u64)> {
 }
 
 /// The operations of each key that count, in the order of invocation.
-fn by_key(history: &History) -> Vec<Vec<&Operation>> {
+fn by_key(history: &RegisterHistory) -> Vec<Vec<&RegisterOperation>> {
     let mut keys = vec![Vec::new(); history.keys.len()];
     for operation in history
         .operations
@@ -92,12 +92,12 @@ fn by_key(history: &History) -> Vec<Vec<&Operation>> {
     keys
 }
 
-const fn writes(operation: &Operation) -> bool {
+const fn writes(operation: &RegisterOperation) -> bool {
     !matches!(operation.action, Action::Read(_))
 }
 
 /// Answered operations that overlap a write of their key by another client.
-fn overlapping(history: &History) -> u64 {
+fn overlapping(history: &RegisterHistory) -> u64 {
     let mut found = 0;
     for operations in by_key(history) {
         // Two passes find overlaps: this one with writes that were invoked earlier and are still in
@@ -134,7 +134,7 @@ fn overlapping(history: &History) -> u64 {
 
 /// Answered reads that were sent to a different node than the last write of their key that was
 /// acknowledged before them.
-fn elsewhere(history: &History) -> u64 {
+fn elsewhere(history: &RegisterHistory) -> u64 {
     if history.nodes.len() < 2 {
         return 0;
     }
@@ -156,14 +156,14 @@ fn elsewhere(history: &History) -> u64 {
 }
 
 /// Writes with an unknown outcome whose value an answered read of the key returned.
-fn unknown_seen(history: &History) -> u64 {
+fn unknown_seen(history: &RegisterHistory) -> u64 {
     let mut returned = BTreeSet::new();
     for operation in &history.operations {
         if let (Action::Read(Some(value)), Status::Ok) = (operation.action, operation.status) {
             returned.insert((operation.key, value));
         }
     }
-    let seen = |operation: &&Operation| {
+    let seen = |operation: &&RegisterOperation| {
         let value = match operation.action {
             Action::Write(value) | Action::CompareAndSet { new: value, .. } => value,
             Action::Read(_) | Action::Append(_) => return false,
@@ -189,7 +189,7 @@ mod tests {
         let mut operations = Vec::new();
         let mut at =
             |names: &mut Interner, client: &str, node: &str, times: (u64, Option<u64>), action| {
-                operations.push(Operation {
+                operations.push(RegisterOperation {
                     client: names.client(client),
                     node: names.node(node),
                     key: names.key("x"),
@@ -250,15 +250,16 @@ mod tests {
         let mut names = Interner::default();
         let initial = names.value(&json!(null));
         let one = names.value(&json!(1));
-        let mut operation = |client: &str, invoked, completed: Option<Time>, action| Operation {
-            client: names.client(client),
-            node: names.node("n1"),
-            key: names.key("x"),
-            action,
-            status: completed.map_or(Status::Info, |_| Status::Ok),
-            invoked,
-            completed,
-        };
+        let mut operation =
+            |client: &str, invoked, completed: Option<Time>, action| RegisterOperation {
+                client: names.client(client),
+                node: names.node("n1"),
+                key: names.key("x"),
+                action,
+                status: completed.map_or(Status::Info, |_| Status::Ok),
+                invoked,
+                completed,
+            };
         let operations = vec![
             operation("c1", 0, None, Action::Write(one)),
             operation("c2", 1, Some(10), Action::Write(one)),

@@ -8,7 +8,7 @@ use std::{cmp::Ordering, collections::BTreeMap};
 
 use serde_json::Value as Json;
 
-use super::history::{Action, History, ValueId};
+use super::history::{Action, RegisterHistory, ValueId};
 
 /// A state of a register, by number.
 pub(super) type StateId = u32;
@@ -25,7 +25,7 @@ pub(super) enum States<'h> {
 }
 
 pub(super) struct Texts<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     /// The observed values that are not strings, and null. Their states come first.
     others: Vec<ValueId>,
     /// Observed strings, sorted.
@@ -65,7 +65,7 @@ impl Effect {
 impl<'h> States<'h> {
     /// The states that these actions can distinguish.
     pub(super) fn of(
-        history: &'h History,
+        history: &'h RegisterHistory,
         actions: &(impl Iterator<Item = Action> + Clone),
     ) -> Self {
         let mut observed: Vec<ValueId> = actions

@@ -7,10 +7,10 @@ use crate::verdict;
 pub use crate::verdict::{Reason, Unknown};
 
 /// The verdict on one history of registers.
-pub type Verdict = verdict::Verdict<Action>;
+pub type RegisterVerdict = verdict::Verdict<Action>;
 
 /// A register whose operations have no valid order.
-pub type Violation = verdict::Violation<Action>;
+pub type RegisterViolation = verdict::Violation<Action>;
 
 impl verdict::Judgeable for Action {
     type Finding = Contradiction;
@@ -38,7 +38,7 @@ pub struct Figures {
 pub struct Contradiction {
     /// What is wrong.
     #[serde(flatten)]
-    pub what: Finding,
+    pub what: RegisterFinding,
     /// The operations of the evidence that need not have taken effect, or may have taken effect
     /// before the others began: their outcome is unknown, or they were already in progress when the
     /// evidence begins.
@@ -64,7 +64,7 @@ pub enum Start {
 /// What is wrong with a register, as data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Finding {
+pub enum RegisterFinding {
     /// An operation observed a value that nothing wrote.
     NeverWritten {
         /// The operation.

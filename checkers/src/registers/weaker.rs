@@ -32,9 +32,12 @@ use std::collections::BTreeMap;
 use super::{
     by_key::ByKey,
     evidence::sort_by_invocation,
-    history::{Action, Clock, History, OpId, Operation, Status, Time, ValueId},
+    history::{Action, Clock, OpId, RegisterHistory, RegisterOperation, Status, Time, ValueId},
     replaced::{KeyWrites, Successors, ValueOrigin, acknowledged, written},
-    verdict::{Contradiction, Figures, Finding, Reason, Start, Unknown, Verdict, Violation},
+    verdict::{
+        Contradiction, Figures, Reason, RegisterFinding, RegisterVerdict, RegisterViolation, Start,
+        Unknown,
+    },
 };
 use crate::{
     claim::Claim,
@@ -75,7 +78,7 @@ pub(super) const fn promised(claim: Claim) -> &'static [Invariant] {
 /// A history that was tested for everything below linearizability.
 #[derive(Debug)]
 pub(super) struct WeakerChecks<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     keys: Vec<KeyResults>,
 }
 
@@ -84,7 +87,7 @@ pub(super) struct WeakerChecks<'h> {
 struct KeyResults {
     operations: u64,
     observations: u64,
-    found: BTreeMap<Invariant, Violation>,
+    found: BTreeMap<Invariant, RegisterViolation>,
     exercised: Exercised,
     /// An acknowledged write that no final read follows.
     unread: Option<OpId>,
@@ -93,7 +96,7 @@ struct KeyResults {
 
 impl<'h> WeakerChecks<'h> {
     /// Tests a history, which must be valid.
-    pub(super) fn of(history: &'h History) -> Self {
+    pub(super) fn of(history: &'h RegisterHistory) -> Self {
         let by_key = ByKey::of(history);
         let keys = 0..number(history.keys.len());
         let keys = map_each(history.operations.len(), keys, |key| {
@@ -104,7 +107,7 @@ impl<'h> WeakerChecks<'h> {
     }
 
     /// The verdict by a claim other than `linearizable`.
-    pub(super) fn verdict(&self, claim: Claim) -> Verdict {
+    pub(super) fn verdict(&self, claim: Claim) -> RegisterVerdict {
         let promised = promised(claim);
         let mut exercised = Exercised::default();
         let mut figures = Figures::default();
@@ -130,7 +133,7 @@ impl<'h> WeakerChecks<'h> {
         }
         violations.order_by_key(|violation| (violation.invariant, violation.key));
         unknown.splice(0..0, self.untested(claim, &exercised));
-        Verdict {
+        RegisterVerdict {
             outcome: match (violations.is_empty(), unknown.is_empty()) {
                 (false, _) => Outcome::Violated,
                 (true, false) => Outcome::Unknown,
@@ -168,12 +171,12 @@ impl<'h> WeakerChecks<'h> {
 struct RegisterRead<'h> {
     op: OpId,
     value: ValueId,
-    operation: &'h Operation,
+    operation: &'h RegisterOperation,
 }
 
 /// The operations of a key.
 struct KeyChecker<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     number: u32,
     ops: Vec<OpId>,
     replaced: KeyWrites,
@@ -187,7 +190,7 @@ struct KeyChecker<'h> {
 }
 
 impl<'h> KeyChecker<'h> {
-    fn of(history: &'h History, key: u32, mut ops: Vec<OpId>) -> Self {
+    fn of(history: &'h RegisterHistory, key: u32, mut ops: Vec<OpId>) -> Self {
         sort_by_invocation(history, &mut ops);
         let operation = |op: &OpId| &history.operations[op.at()];
         let reads = ops.iter().filter_map(|op| {
@@ -256,7 +259,7 @@ impl<'h> KeyChecker<'h> {
     }
 
     /// Notes that an invariant was tested, and its violation if there is one.
-    fn test(&mut self, invariant: Invariant, broken: Option<(Vec<OpId>, Finding)>) {
+    fn test(&mut self, invariant: Invariant, broken: Option<(Vec<OpId>, RegisterFinding)>) {
         self.tested.exercised.add(invariant, 1);
         let Some((mut evidence, what)) = broken else {
             return;
@@ -267,7 +270,7 @@ impl<'h> KeyChecker<'h> {
         }
         sort_by_invocation(self.history, &mut evidence);
         evidence.dedup();
-        let violation = Violation {
+        let violation = RegisterViolation {
             invariant,
             key: self.number,
             evidence,
@@ -282,7 +285,7 @@ impl<'h> KeyChecker<'h> {
         self.tested.found.insert(invariant, violation);
     }
 
-    fn operation(&self, op: OpId) -> &'h Operation {
+    fn operation(&self, op: OpId) -> &'h RegisterOperation {
         &self.history.operations[op.at()]
     }
 
@@ -307,10 +310,16 @@ impl<'h> KeyChecker<'h> {
             let origin = self.replaced.origin(value, operation.effective_by());
             let broken = origin.is_none().then(|| {
                 if let Some(write) = self.replaced.first_write(value) {
-                    return (vec![op, write], Finding::BeforeItsWrite { op, write });
+                    return (
+                        vec![op, write],
+                        RegisterFinding::BeforeItsWrite { op, write },
+                    );
                 }
                 let failed = None;
-                (vec![op], Finding::NeverWritten { op, value, failed })
+                (
+                    vec![op],
+                    RegisterFinding::NeverWritten { op, value, failed },
+                )
             });
             self.test(Invariant::NoThinAir, broken);
         }
@@ -319,7 +328,7 @@ impl<'h> KeyChecker<'h> {
     fn converges(&mut self, last: &[RegisterRead<'h>]) {
         let writes = self.ops.iter().map(|op| self.operation(*op));
         let writes = writes.filter(|operation| may_change(operation));
-        let ended = |write: &Operation| write.completed.unwrap_or(write.invoked);
+        let ended = |write: &RegisterOperation| write.completed.unwrap_or(write.invoked);
         let settled = writes.map(ended).max();
         let mut last = last
             .iter()
@@ -338,7 +347,7 @@ impl<'h> KeyChecker<'h> {
                 };
                 let writes = [first, read].into_iter().filter_map(origin);
                 let evidence = writes.chain(reads).collect();
-                (evidence, Finding::Diverged { reads })
+                (evidence, RegisterFinding::Diverged { reads })
             });
             self.test(Invariant::Convergence, broken);
         }
@@ -362,7 +371,10 @@ impl<'h> KeyChecker<'h> {
     }
 
     /// The acknowledged writes of each client, or of each node.
-    fn acknowledged_by(&self, owner: impl Fn(&Operation) -> u32) -> BTreeMap<u32, Successors> {
+    fn acknowledged_by(
+        &self,
+        owner: impl Fn(&RegisterOperation) -> u32,
+    ) -> BTreeMap<u32, Successors> {
         let mut writes: BTreeMap<u32, Vec<_>> = BTreeMap::new();
         for op in &self.ops {
             if let Some(write) = acknowledged(self.history, *op) {
@@ -415,7 +427,7 @@ impl<'h> KeyChecker<'h> {
                     by, observed_by, ..
                 } = loss;
                 let evidence = [origin.write, Some(by), observed_by, Some(read.op)];
-                let finding = Finding::LostUpdate {
+                let finding = RegisterFinding::LostUpdate {
                     read: read.op,
                     write: origin.write,
                     by,
@@ -498,7 +510,7 @@ impl<'h> KeyChecker<'h> {
         writes: &Successors,
         read: &RegisterRead<'h>,
         most: Time,
-    ) -> Option<Option<(Vec<OpId>, Finding)>> {
+    ) -> Option<Option<(Vec<OpId>, RegisterFinding)>> {
         let began = read.operation.invoked;
         let is_old = |(at, _): &(Time, OpId)| at.saturating_add(most) < began;
         writes.after(None).filter(is_old)?;
@@ -513,10 +525,10 @@ impl<'h> KeyChecker<'h> {
         Some(gone.map(|(origin, (at, gone_by))| {
             let evidence = [origin.write, Some(gone_by), Some(op)];
             let finding = if most == 0 {
-                Finding::Stale { op, gone_by }
+                RegisterFinding::Stale { op, gone_by }
             } else {
                 let age = began - at;
-                Finding::TooOld {
+                RegisterFinding::TooOld {
                     op,
                     gone_by,
                     age,
@@ -529,7 +541,7 @@ impl<'h> KeyChecker<'h> {
 }
 
 /// Whether an operation may have changed the register.
-fn may_change(operation: &Operation) -> bool {
+fn may_change(operation: &RegisterOperation) -> bool {
     let appends = operation.status != Status::Fail && matches!(operation.action, Action::Append(_));
     appends || written(operation).is_some()
 }

@@ -5,7 +5,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 use serde_json::Value as Json;
 
 use super::{
-    history::{Action, History, OpId},
+    history::{Action, OpId, RegisterHistory},
     observed::RelevantOperation,
     states::{Effect, States},
 };
@@ -16,7 +16,7 @@ use crate::{
 
 /// The operations of a register as input of the search.
 pub(super) struct Register<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     states: States<'h>,
     /// The effect of each class.
     effects: Vec<Effect>,
@@ -39,7 +39,7 @@ impl Transitions for Register<'_> {
 }
 
 impl<'h> Register<'h> {
-    pub(super) fn new(history: &'h History, operations: &[RelevantOperation]) -> Self {
+    pub(super) fn new(history: &'h RegisterHistory, operations: &[RelevantOperation]) -> Self {
         let mut states = States::of(
             history,
             &operations.iter().map(|operation| operation.action),

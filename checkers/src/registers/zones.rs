@@ -52,9 +52,9 @@
 
 use super::{
     appends,
-    history::{Action, History, OpId, Time},
+    history::{Action, OpId, RegisterHistory, Time},
     observed::{Local, Obstacle, Proof, Register, RelevantOperation},
-    verdict::Finding,
+    verdict::RegisterFinding,
 };
 
 /// Decides one key, given its operations, all of which count.
@@ -62,7 +62,7 @@ use super::{
 /// # Errors
 ///
 /// When the values are not unique, or the key is not linearizable.
-pub(super) fn check(history: &History, ops: &[RelevantOperation]) -> Result<(), Obstacle> {
+pub(super) fn check(history: &RegisterHistory, ops: &[RelevantOperation]) -> Result<(), Obstacle> {
     let mut register = Register {
         history,
         ops,
@@ -245,7 +245,7 @@ impl<'r, 'h> Blocks<'r, 'h> {
             if register.produces(local) {
                 if let Some(other) = blocks.states[at].next.replace(local) {
                     let ops = [other, local].map(|local| register.id(local));
-                    let finding = Finding::ReplacedTwice { ops };
+                    let finding = RegisterFinding::ReplacedTwice { ops };
                     let proof = register.proof([other, local, state], finding);
                     return Err(proof.into());
                 }
@@ -379,12 +379,12 @@ impl<'r, 'h> Blocks<'r, 'h> {
         }
         let (from, late) = late;
         let finding = if late == phases[from].state {
-            Finding::BeforeItsWrite {
+            RegisterFinding::BeforeItsWrite {
                 op: register.id(early),
                 write: register.id(late),
             }
         } else {
-            Finding::Stale {
+            RegisterFinding::Stale {
                 op: register.id(late),
                 gone_by: register.id(early),
             }
@@ -419,7 +419,7 @@ impl<'r, 'h> Blocks<'r, 'h> {
             circle.push(before);
         }
         let op = circle.first().map_or(OpId(0), |op| register.id(*op));
-        register.proof(circle, Finding::Circle { op })
+        register.proof(circle, RegisterFinding::Circle { op })
     }
 
     /// The proof that two blocks each have to come before the other.
@@ -439,7 +439,7 @@ impl<'r, 'h> Blocks<'r, 'h> {
         };
         let register = self.register;
         let id = |local: Local| register.id(local);
-        let finding = Finding::CameBack {
+        let finding = RegisterFinding::CameBack {
             before: (around.before != register.initial()).then(|| id(around.before)),
             after: id(around.after),
             between: [id(within.after), id(within.before)],

@@ -8,7 +8,7 @@ use std::hash::{Hash, Hasher};
 use hashbrown::{HashMap, HashTable};
 use rustc_hash::{FxBuildHasher, FxHasher};
 
-use super::{Call, DeadEnd, Exchange, Figures, History, Model, ModelError, Step};
+use super::{Call, DeadEnd, Exchange, Figures, Model, ModelError, SequentialHistory, Step};
 use crate::{
     Claim, Invariant, Judged, Outcome,
     history::OpId,
@@ -130,7 +130,7 @@ impl<M: Model> Partition<'_, M> {
         entry.get().1
     }
 
-    fn search(&mut self, history: &History, mut budget: Budget) -> Linearization {
+    fn search(&mut self, history: &SequentialHistory, mut budget: Budget) -> Linearization {
         let initial = self.model.initial();
         self.intern(initial, &mut Budget { steps: 0, bytes: 0 });
         let mut classes = HashMap::with_hasher(FxBuildHasher);
@@ -303,7 +303,7 @@ impl<M: Model> Partition<'_, M> {
 ///
 /// When an operation ends before it starts, or the model fails.
 pub fn check_calls<M: Model>(
-    mut history: History,
+    mut history: SequentialHistory,
     calls: &[Option<Call<M>>],
     model: &mut M,
     budget: Budget,

@@ -1,7 +1,7 @@
 //! Linearizability for any sequential model.
 //!
 //! ```
-//! # use sibcheck_checkers as sibcheck_checkers;
+//! # use sibcheck_checkers;
 //! use sibcheck_checkers::{Outcome, sequential::{Budget, Model, Recording, Step}};
 //!
 //! /// A counter that returns its new value.
@@ -188,7 +188,7 @@ impl Actions for Exchange {
 }
 
 /// A history that only a model can interpret. Its operations are in the order of their invocation.
-pub type History = history::History<Exchange>;
+pub type SequentialHistory = history::History<Exchange>;
 
 /// An operation as a model takes it.
 pub type Call<M> = (<M as Model>::Request, Option<<M as Model>::Response>);
@@ -222,7 +222,7 @@ impl ModelError {
 ///
 /// When an event does not fit its type, or the model fails.
 pub fn check<M>(
-    history: History,
+    history: SequentialHistory,
     model: &mut M,
     budget: Budget,
 ) -> Result<Judged<Exchange>, ModelError>
@@ -318,14 +318,14 @@ impl<M: Model<Request: Debug, Response: Debug>> Recording<M> {
         self.operations
             .sort_by_key(|(operation, _)| operation.invoked);
         let (operations, calls): (_, Vec<_>) = self.operations.into_iter().unzip();
-        let history = History {
+        let history = SequentialHistory {
             clients: self.clients.names,
             operations,
             header: Header {
                 clock: Clock::Positions,
                 ..Header::default()
             },
-            ..History::default()
+            ..SequentialHistory::default()
         };
         check_calls(history, &calls, model, budget)
     }

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
-use super::{Exchange, History, ModelError};
+use super::{Exchange, ModelError, SequentialHistory};
 use crate::{
     Claim, Invariant, Promise,
     ending::{Ending, Rejection},
@@ -131,11 +131,11 @@ impl Object for Exchange {
     const CLAIMS: &'static [Claim] = &[Claim::Linearizable];
     const USUAL_CLAIM: Claim = Claim::Linearizable;
 
-    fn has_keys(history: &History) -> bool {
+    fn has_keys(history: &SequentialHistory) -> bool {
         history.keys.iter().any(|key| !key.as_str().is_empty())
     }
 
-    fn judge(_: &History, _: Promise) -> Result<Verdict<Self>, ModelError> {
+    fn judge(_: &SequentialHistory, _: Promise) -> Result<Verdict<Self>, ModelError> {
         Err(ModelError {
             operation: "the history".to_owned(),
             problem: "it needs a model; use sequential::check".to_owned(),
@@ -146,7 +146,7 @@ impl Object for Exchange {
         true
     }
 
-    fn explain(_: &History, violation: &Violation<Self>) -> Explanation {
+    fn explain(_: &SequentialHistory, violation: &Violation<Self>) -> Explanation {
         let DeadEnd { length, state, .. } = &violation.finding;
         let state = shown::value(state);
         let plural = if *length == 1 { "" } else { "s" };
@@ -154,7 +154,7 @@ impl Object for Exchange {
     }
 
     fn proof(
-        _: &History,
+        _: &SequentialHistory,
         Violation {
             evidence, finding, ..
         }: &Violation<Self>,
@@ -176,37 +176,37 @@ impl Object for Exchange {
         Some(lines.join("\n"))
     }
 
-    fn expected(_: &History, violation: &Violation<Self>) -> Vec<(OpId, String)> {
+    fn expected(_: &SequentialHistory, violation: &Violation<Self>) -> Vec<(OpId, String)> {
         let refused = violation.finding.refused.iter();
         refused
             .map(|(op, reason)| (*op, format!("fit, but {}", Outside(reason))))
             .collect()
     }
 
-    fn told(history: &History, op: OpId) -> String {
+    fn told(history: &SequentialHistory, op: OpId) -> String {
         request_and_response(&history.operations[op.at()]).join(" → ")
     }
 
-    fn step(history: &History, op: OpId, _: Numbers<'_>) -> String {
+    fn step(history: &SequentialHistory, op: OpId, _: Numbers<'_>) -> String {
         let end = history.operations[op.at()]
             .completed
             .map(|end| format!(" {}", moment(history.header.clock, end)));
         Self::told(history, op) + &end.unwrap_or_default()
     }
 
-    fn exchange(history: &History, op: OpId, _: Numbers<'_>) -> [String; 2] {
+    fn exchange(history: &SequentialHistory, op: OpId, _: Numbers<'_>) -> [String; 2] {
         request_and_response(&history.operations[op.at()])
     }
 
-    fn links(_: &History, _: &Violation<Self>) -> Vec<Link> {
+    fn links(_: &SequentialHistory, _: &Violation<Self>) -> Vec<Link> {
         Vec::new()
     }
 
-    fn why_nothing_was_tested(_: &History) -> &'static str {
+    fn why_nothing_was_tested(_: &SequentialHistory) -> &'static str {
         "no operation observed anything, so nothing was tested"
     }
 
-    fn situations(_: &History, _: &Verdict<Self>) -> Vec<(&'static str, u64)> {
+    fn situations(_: &SequentialHistory, _: &Verdict<Self>) -> Vec<(&'static str, u64)> {
         Vec::new()
     }
 
@@ -217,7 +217,7 @@ impl Object for Exchange {
         ))
     }
 
-    fn write_history(_: &History, _: &mut dyn Write) -> io::Result<()> {
+    fn write_history(_: &SequentialHistory, _: &mut dyn Write) -> io::Result<()> {
         Err(io::Error::new(
             io::ErrorKind::Unsupported,
             "sibcheck's format has no histories of models",

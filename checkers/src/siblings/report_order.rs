@@ -18,7 +18,7 @@ use crate::{
         clock_table::ClockTable,
         same_clock::{includes, includes_dot},
     },
-    verdict::{Finding, Invariant, Violation},
+    verdict::{Invariant, SiblingFinding, Violation},
 };
 
 /// True when one of these violations of a key is a loss or a superseded sibling that wrong versions
@@ -31,7 +31,8 @@ pub(crate) fn beside_versions(
     let place = |op: OpId| view.writes.iter().position(|write| write.id == op);
     let returned = |op: OpId| view.reads.iter().find(|read| read.id == op);
     let follows = |violation: &Violation| match violation.finding {
-        Finding::SiblingDropped { read, write, .. } | Finding::UpdateLost { read, write, .. } => {
+        SiblingFinding::SiblingDropped { read, write, .. }
+        | SiblingFinding::UpdateLost { read, write, .. } => {
             let Some(lost) = place(write) else {
                 return true;
             };
@@ -48,7 +49,7 @@ pub(crate) fn beside_versions(
                 || version
                     .is_some_and(|lost| returned_versions.any(|version| covers(version, lost)))
         }
-        Finding::Dominated { superseded, by, .. } => match (place(superseded), place(by)) {
+        SiblingFinding::Dominated { superseded, by, .. } => match (place(superseded), place(by)) {
             (Some(lower), Some(upper)) => clocks.below(lower, upper) != Some(true),
             _ => true,
         },
@@ -91,9 +92,9 @@ pub(crate) fn harm(violations: &[Violation]) -> Option<usize> {
     ];
     // On a key with several wrong versions, the first one need not be that of the affected write.
     let follows = |harm: &Violation| {
-        let (Finding::UpdateLost { write, .. }
-        | Finding::SiblingDropped { write, .. }
-        | Finding::Dominated {
+        let (SiblingFinding::UpdateLost { write, .. }
+        | SiblingFinding::SiblingDropped { write, .. }
+        | SiblingFinding::Dominated {
             superseded: write, ..
         }) = harm.finding
         else {

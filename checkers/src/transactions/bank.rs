@@ -3,14 +3,14 @@
 
 use super::{
     finding::Local,
-    history::{Effect, History, Scalar, Transaction},
+    history::{Effect, Scalar, Transaction, TransactionHistory},
     index::{Locals, NONE, note},
 };
 use crate::history::Status;
 
 /// The balances that a read returned, each with its step, account and version.
 fn balances<'h>(
-    history: &'h History,
+    history: &'h TransactionHistory,
     read: &Transaction,
 ) -> impl Iterator<Item = (i64, u32, u32, u32)> + use<'h> {
     let tables = &history.tables;
@@ -26,14 +26,14 @@ fn balances<'h>(
     })
 }
 
-pub(super) fn total(history: &History, read: &Transaction) -> i128 {
+pub(super) fn total(history: &TransactionHistory, read: &Transaction) -> i128 {
     balances(history, read)
         .map(|(balance, ..)| i128::from(balance))
         .sum()
 }
 
 /// The anomalies of the reads, and how many reads there are.
-pub(super) fn check(history: &History) -> (Locals, u64) {
+pub(super) fn check(history: &TransactionHistory) -> (Locals, u64) {
     let mut locals = Locals::new();
     let mut first = None;
     let mut reads = 0;

@@ -7,7 +7,7 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 use smallvec::SmallVec;
 
-use super::history::{Effect, History, MicroOp, Scalar, Tables, Transaction};
+use super::history::{Effect, MicroOp, Scalar, Tables, Transaction, TransactionHistory};
 use crate::{
     history::{self, Clock, Header, Name},
     index::number,
@@ -33,7 +33,7 @@ impl fmt::Display for MixedKey {
 
 impl std::error::Error for MixedKey {}
 
-/// Builds a [`History`]: add the micro-operations of a transaction, then take it with [`Builder::transaction`].
+/// Builds a [`TransactionHistory`]: add the micro-operations of a transaction, then take it with [`Builder::transaction`].
 ///
 /// Values are JSON texts. All methods that add a micro-operation fail if its key had the other type before.
 #[derive(Debug, Default)]
@@ -249,8 +249,8 @@ impl Builder {
         clients: Vec<Name>,
         operations: Vec<history::Operation<Transaction>>,
         has_real_time: bool,
-    ) -> History {
-        History {
+    ) -> TransactionHistory {
+        TransactionHistory {
             header: Header {
                 origin,
                 clock: Clock::Positions,

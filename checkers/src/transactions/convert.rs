@@ -5,13 +5,14 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde_json::Value as Json;
 
 use super::{
-    Builder, History, Level, MixedKey, RepeatedWrite, Transaction, check, details::Details,
+    Builder, Level, MixedKey, RepeatedWrite, Transaction, TransactionHistory, check,
+    details::Details,
 };
 use crate::{
     Judged,
     claim::Claim,
     collections::{
-        history::{Action as Call, History as Collections, field},
+        history::{Action as Call, CollectionHistory, field},
         transactions::returned,
     },
     history::{self, Actions, Operation, Status},
@@ -46,7 +47,7 @@ pub enum NotTransactions {
 pub(super) fn convert<A: Actions, E>(
     source: &history::History<A>,
     mut add: impl FnMut(&mut Builder, history::OpId, &Operation<A>) -> Result<Transaction, E>,
-) -> Result<History, E> {
+) -> Result<TransactionHistory, E> {
     let mut builder = Builder::with_keys(&source.keys);
     let mut operations = Vec::with_capacity(source.operations.len());
     for (op, operation) in source.numbered() {
@@ -84,10 +85,10 @@ pub(super) fn convert<A: Actions, E>(
 ///
 /// When a key is both a register and a list.
 pub fn from_calls(
-    source: &Collections,
+    source: &CollectionHistory,
     claimed: Option<Level>,
     has_details: bool,
-) -> Result<History, MixedKey> {
+) -> Result<TransactionHistory, MixedKey> {
     let mut details = BTreeMap::new();
     let mut history = convert(source, |builder, op, operation| {
         let Call {
@@ -135,7 +136,7 @@ pub fn from_calls(
 ///
 /// When a value is written twice to a key, or there are appends.
 pub fn check_registers(
-    source: &registers::History,
+    source: &registers::RegisterHistory,
     claim: Claim,
     max_steps: u64,
 ) -> Result<Judged<Transaction>, NotTransactions> {

@@ -3,7 +3,7 @@
 use super::{
     bank,
     finding::{Dependency, Edge, Local, Proof},
-    history::{Effect, History, MicroOp, Transaction},
+    history::{Effect, MicroOp, Transaction, TransactionHistory},
     level::{Isolation, Level},
 };
 use crate::{
@@ -20,11 +20,11 @@ const MAX_ELEMENTS: usize = 5;
 /// How many micro-operations of a transaction are shown.
 const MAX_STEPS: usize = 12;
 
-fn steps(history: &History, op: OpId) -> &[MicroOp] {
+fn steps(history: &TransactionHistory, op: OpId) -> &[MicroOp] {
     history.tables.steps(&history.operations[op.at()].action)
 }
 
-fn key(history: &History, key: u32) -> String {
+fn key(history: &TransactionHistory, key: u32) -> String {
     let name = shown::key(history.key_name(key).as_str());
     // A bare number would look like a value.
     let prefix = if name.parse::<i64>().is_ok() {
@@ -36,7 +36,7 @@ fn key(history: &History, key: u32) -> String {
 }
 
 /// A micro-operation in the past tense: `read x = [1 2]`, `appended 3 to x`.
-fn describe_step(history: &History, step: MicroOp) -> String {
+fn describe_step(history: &TransactionHistory, step: MicroOp) -> String {
     let tables = &history.tables;
     let name = key(history, step.key);
     let is_list = tables.is_list[step.key as usize];
@@ -66,7 +66,7 @@ fn describe_step(history: &History, step: MicroOp) -> String {
 }
 
 /// The micro-operations of a transaction, and its outcome.
-pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
+pub(super) fn transaction(history: &TransactionHistory, op: OpId) -> [String; 2] {
     let status = history.operations[op.at()].status;
     let is_known =
         |step: &&MicroOp| status == Status::Ok || matches!(step.effect, Effect::Write(_));
@@ -104,7 +104,10 @@ pub(super) fn name(violation: &Violation<Transaction>, op: OpId) -> String {
 }
 
 #[expect(clippy::too_many_lines, reason = "an arm for each anomaly")]
-pub(super) fn explain(history: &History, violation: &Violation<Transaction>) -> Explanation {
+pub(super) fn explain(
+    history: &TransactionHistory,
+    violation: &Violation<Transaction>,
+) -> Explanation {
     let (kind, op, step, other, version) = match &violation.finding.0 {
         Proof::NoOrder {
             stuck,
@@ -325,7 +328,7 @@ fn forced_kind(level: Level) -> FindingKind {
 }
 
 /// The edges of a cycle, a line each.
-pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> String {
+pub(super) fn cycle(history: &TransactionHistory, violation: &Violation<Transaction>) -> String {
     let Proof::Cycle { edges, seen, .. } = &violation.finding.0 else {
         return String::new();
     };

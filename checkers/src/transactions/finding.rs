@@ -196,7 +196,7 @@ impl Local {
 /// What is wrong with a history of transactions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
-pub struct Finding(pub(super) Proof);
+pub struct TransactionFinding(pub(super) Proof);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -237,7 +237,7 @@ macro_rules! with_orders {
     };
 }
 
-impl Finding {
+impl TransactionFinding {
     /// The edges of its cycle; none if it is no cycle.
     pub fn cycle(&self) -> &[Edge] {
         match &self.0 {

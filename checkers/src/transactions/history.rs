@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// A history of transactions. Those of a client are listed in the order in which it made them.
-pub type History = history::History<Transaction>;
+pub type TransactionHistory = history::History<Transaction>;
 
 /// The micro-operations of a transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

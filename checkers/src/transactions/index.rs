@@ -14,7 +14,7 @@ use std::{collections::BTreeMap, ops::Range};
 
 use super::{
     finding::{Local, Proof},
-    history::{Effect, History},
+    history::{Effect, TransactionHistory},
 };
 use crate::{
     history::{Name, OpId, Status},
@@ -79,7 +79,7 @@ struct LongestRead {
 pub(super) type Locals = BTreeMap<Local, (Proof, u32, u64)>;
 
 pub(super) struct Index<'h> {
-    pub(super) history: &'h History,
+    pub(super) history: &'h TransactionHistory,
     pub(super) is_committed: Vec<bool>,
     /// Final writes, by transaction and then by key.
     pub(super) writes: Vec<Write>,
@@ -152,7 +152,7 @@ pub(super) fn note(
 }
 
 impl<'h> Index<'h> {
-    pub(super) fn of(history: &'h History) -> Result<Self, RepeatedWrite> {
+    pub(super) fn of(history: &'h TransactionHistory) -> Result<Self, RepeatedWrite> {
         let versions = history.tables.values.len();
         let nobody = VersionOrigin {
             transaction: NONE,
@@ -185,7 +185,7 @@ impl<'h> Index<'h> {
     }
 
     fn find_writes(&mut self) -> Result<(), RepeatedWrite> {
-        let History {
+        let TransactionHistory {
             operations,
             tables,
             keys,
@@ -240,7 +240,7 @@ impl<'h> Index<'h> {
     }
 
     fn find_reads(&mut self) {
-        let History {
+        let TransactionHistory {
             operations,
             tables,
             keys,
@@ -287,7 +287,7 @@ impl<'h> Index<'h> {
         (start, end): (u32, u32),
         returned_by: &mut [u32],
     ) {
-        let History {
+        let TransactionHistory {
             operations, tables, ..
         } = self.history;
         let mut after_aborted = NONE;
@@ -396,7 +396,7 @@ impl<'h> Index<'h> {
 
     /// Checks that all reads of a list agree with the longest one, and that with the order within each transaction.
     fn order_lists(&mut self) {
-        let History {
+        let TransactionHistory {
             operations, tables, ..
         } = self.history;
         for (key, longest) in (0..).zip(&self.longest) {
@@ -498,7 +498,7 @@ impl<'h> Index<'h> {
 
     /// The other transactions whose elements a read of a list returned; none for a register.
     pub(super) fn appenders(&self, reader: u32, read: Read) -> impl Iterator<Item = u32> {
-        let History {
+        let TransactionHistory {
             operations, tables, ..
         } = self.history;
         let step = tables.is_list[read.key as usize]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     finding::Dependency,
     graph::Graph,
-    history::History,
+    history::TransactionHistory,
     index::{Index, NONE},
 };
 use crate::history::Status;
@@ -54,7 +54,7 @@ impl Interface {
 }
 
 /// Whether the operations of a history name their interfaces.
-pub(super) fn are_named(history: &History) -> bool {
+pub(super) fn are_named(history: &TransactionHistory) -> bool {
     history
         .tables
         .details

@@ -57,8 +57,8 @@ mod witness;
 pub use builder::{Builder, MixedKey};
 pub use convert::{MISMATCHED, from_calls};
 pub use convert::{NotTransactions, check_registers};
-pub use finding::{Dependency, Edge, Finding};
-pub use history::{History, Tables, Transaction};
+pub use finding::{Dependency, Edge, TransactionFinding};
+pub use history::{Tables, Transaction, TransactionHistory};
 pub use index::RepeatedWrite;
 pub use interfaces::Interface;
 pub use level::Level;
@@ -68,7 +68,7 @@ use crate::{invariant::Outcome, verdict::Judgeable};
 use stages::Checker;
 
 /// The verdict on a history of transactions.
-pub type Verdict = crate::verdict::Verdict<Transaction>;
+pub type TransactionVerdict = crate::verdict::Verdict<Transaction>;
 
 /// What a verdict has besides its violations.
 #[derive(Clone, Debug, PartialEq)]
@@ -78,7 +78,7 @@ pub struct Figures {
     /// After [`check_all`]: the outcome of every level.
     pub levels: Vec<(Level, Outcome)>,
     /// After [`check_all`]: the verdicts on the weakest levels that are violated, unless this verdict is one.
-    pub failures: Vec<Verdict>,
+    pub failures: Vec<TransactionVerdict>,
     /// What was checked, if not the level's anomalies.
     decided_by: Option<&'static str>,
 }
@@ -95,7 +95,7 @@ impl Default for Figures {
 }
 
 impl Judgeable for Transaction {
-    type Finding = Finding;
+    type Finding = TransactionFinding;
     type Figures = Figures;
 }
 
@@ -104,7 +104,11 @@ impl Judgeable for Transaction {
 /// # Errors
 ///
 /// When a value is written twice to a key.
-pub fn check(history: &History, level: Level, max_steps: u64) -> Result<Verdict, RepeatedWrite> {
+pub fn check(
+    history: &TransactionHistory,
+    level: Level,
+    max_steps: u64,
+) -> Result<TransactionVerdict, RepeatedWrite> {
     if history.tables.is_bank {
         return Ok(stages::check_bank(history, level));
     }
@@ -119,7 +123,10 @@ pub fn check(history: &History, level: Level, max_steps: u64) -> Result<Verdict,
 /// # Errors
 ///
 /// As [`check`].
-pub fn check_all(history: &History, max_steps: u64) -> Result<Verdict, RepeatedWrite> {
+pub fn check_all(
+    history: &TransactionHistory,
+    max_steps: u64,
+) -> Result<TransactionVerdict, RepeatedWrite> {
     if history.tables.is_bank {
         return check(history, Level::SNAPSHOT_ISOLATION, max_steps);
     }
@@ -132,7 +139,7 @@ pub fn check_all(history: &History, max_steps: u64) -> Result<Verdict, RepeatedW
         levels, failures, ..
     } = &mut verdict.figures;
     for &level in Level::ALL {
-        let is_implied = |failure: &Verdict| level.implies(failure.figures.level);
+        let is_implied = |failure: &TransactionVerdict| level.implies(failure.figures.level);
         let outcome = if is_strict {
             Outcome::Valid
         } else if verdict.outcome == Outcome::Violated || failures.iter().any(is_implied) {

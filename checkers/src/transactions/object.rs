@@ -5,8 +5,8 @@ use std::io;
 use serde_json::{Value as Json, json};
 
 use super::{
-    Dependency, Edge, Figures, History, Level, RepeatedWrite, Transaction, Verdict, check,
-    check_all, explanation,
+    Dependency, Edge, Figures, Level, RepeatedWrite, Transaction, TransactionHistory,
+    TransactionVerdict, check, check_all, explanation,
     history::{Effect, Scalar},
     store_tasks,
 };
@@ -36,12 +36,15 @@ impl Object for Transaction {
     const CLAIMS: &'static [Claim] = &[Claim::Convergent, Claim::Causal, Claim::Linearizable];
     const USUAL_CLAIM: Claim = Claim::Convergent;
 
-    fn counted(_: &History) -> &'static [Invariant] {
+    fn counted(_: &TransactionHistory) -> &'static [Invariant] {
         Self::INVARIANTS
     }
 
     /// Checks the level that the history names, or else the one of the claim, or else every level.
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, RepeatedWrite> {
+    fn judge(
+        history: &TransactionHistory,
+        promise: Promise,
+    ) -> Result<TransactionVerdict, RepeatedWrite> {
         let steps = Budget::default().steps;
         match history.tables.claimed.or(Level::of_claim(promise.claim)) {
             Some(level) => check(history, level, steps),
@@ -49,7 +52,7 @@ impl Object for Transaction {
         }
     }
 
-    fn claim_name(verdict: &Verdict) -> &'static str {
+    fn claim_name(verdict: &TransactionVerdict) -> &'static str {
         verdict.figures.level.name()
     }
 
@@ -61,7 +64,7 @@ impl Object for Transaction {
         violation.finding.anomaly()
     }
 
-    fn explain(history: &History, violation: &Violation<Self>) -> Explanation {
+    fn explain(history: &TransactionHistory, violation: &Violation<Self>) -> Explanation {
         explanation::explain(history, violation)
     }
 
@@ -69,24 +72,24 @@ impl Object for Transaction {
         Some(explanation::name(violation, op))
     }
 
-    fn proof(history: &History, violation: &Violation<Self>) -> Option<String> {
+    fn proof(history: &TransactionHistory, violation: &Violation<Self>) -> Option<String> {
         Some(explanation::cycle(history, violation))
     }
 
-    fn told(history: &History, op: OpId) -> String {
+    fn told(history: &TransactionHistory, op: OpId) -> String {
         let client = history.client_name(history.operations[op.at()].client);
         format!("transaction {op} of {client}")
     }
 
-    fn step(history: &History, op: OpId, numbers: Numbers<'_>) -> String {
+    fn step(history: &TransactionHistory, op: OpId, numbers: Numbers<'_>) -> String {
         Self::exchange(history, op, numbers).join(" → ")
     }
 
-    fn exchange(history: &History, op: OpId, _: Numbers<'_>) -> [String; 2] {
+    fn exchange(history: &TransactionHistory, op: OpId, _: Numbers<'_>) -> [String; 2] {
         explanation::transaction(history, op)
     }
 
-    fn links(_: &History, violation: &Violation<Self>) -> Vec<Link> {
+    fn links(_: &TransactionHistory, violation: &Violation<Self>) -> Vec<Link> {
         let link = |&Edge {
                         from,
                         to,
@@ -104,7 +107,7 @@ impl Object for Transaction {
         violation.finding.cycle().iter().filter_map(link).collect()
     }
 
-    fn why_nothing_was_tested(history: &History) -> &'static str {
+    fn why_nothing_was_tested(history: &TransactionHistory) -> &'static str {
         let tables = &history.tables;
         if tables.is_bank {
             "balances can be checked only if some were read, and only from snapshot isolation up; they cannot confirm a stronger level"
@@ -123,7 +126,10 @@ impl Object for Transaction {
         }
     }
 
-    fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {
+    fn situations(
+        history: &TransactionHistory,
+        _verdict: &TransactionVerdict,
+    ) -> Vec<(&'static str, u64)> {
         let mut answered = 0;
         let mut returned = 0;
         let mut elsewhere = 0;
@@ -154,11 +160,11 @@ impl Object for Transaction {
         ]
     }
 
-    fn how_decided(verdict: &Verdict) -> Option<String> {
+    fn how_decided(verdict: &TransactionVerdict) -> Option<String> {
         verdict.figures.decided_by.map(str::to_owned)
     }
 
-    fn write_history(history: &History, writer: &mut dyn io::Write) -> io::Result<()> {
+    fn write_history(history: &TransactionHistory, writer: &mut dyn io::Write) -> io::Result<()> {
         crate::format::write_transactions(history, writer)
     }
 

@@ -7,7 +7,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    History, Level, RepeatedWrite, Transaction, Verdict, check, check_all, history::Effect,
+    Level, RepeatedWrite, Transaction, TransactionHistory, TransactionVerdict, check, check_all,
+    history::Effect,
 };
 use crate::{
     Judged, Outcome,
@@ -34,7 +35,7 @@ struct Choice {
     is_complete: bool,
 }
 
-fn separate_writes(history: &mut History) -> Writers {
+fn separate_writes(history: &mut TransactionHistory) -> Writers {
     let mut writers = Writers::new();
     let tables = &mut history.tables;
     for (at, operation) in history.operations.iter().enumerate() {
@@ -57,9 +58,9 @@ fn separate_writes(history: &mut History) -> Writers {
 }
 
 fn choices(
-    history @ History {
+    history @ TransactionHistory {
         operations, tables, ..
-    }: &History,
+    }: &TransactionHistory,
     writers: &Writers,
 ) -> Vec<Choice> {
     // For each choice: the earliest end of a read, the first reader with its step, and the places.
@@ -140,7 +141,7 @@ fn choices(
 }
 
 /// Applies the combination of choices with this number.
-fn choose(history: &mut History, choices: &[Choice], mut combination: usize) {
+fn choose(history: &mut TransactionHistory, choices: &[Choice], mut combination: usize) {
     for Choice {
         places, versions, ..
     } in choices
@@ -153,9 +154,9 @@ fn choose(history: &mut History, choices: &[Choice], mut combination: usize) {
 }
 
 fn drop_ambiguous_reads(
-    History {
+    TransactionHistory {
         operations, tables, ..
-    }: &mut History,
+    }: &mut TransactionHistory,
     choices: &[Choice],
 ) {
     let mut is_ambiguous = vec![false; tables.observed.len()];
@@ -177,7 +178,7 @@ fn drop_ambiguous_reads(
 }
 
 /// The outcome of a verdict, and then those of its levels.
-fn outcomes(verdict: &mut Verdict) -> impl Iterator<Item = &mut Outcome> {
+fn outcomes(verdict: &mut TransactionVerdict) -> impl Iterator<Item = &mut Outcome> {
     std::iter::once(&mut verdict.outcome).chain(
         verdict
             .figures
@@ -193,11 +194,11 @@ fn outcomes(verdict: &mut Verdict) -> impl Iterator<Item = &mut Outcome> {
 ///
 /// When such a history has versions or timestamps of its own, which refer to its writes.
 pub fn check_with_repeats(
-    mut history: History,
+    mut history: TransactionHistory,
     level: Option<Level>,
     max_steps: u64,
 ) -> Result<Judged<Transaction>, RepeatedWrite> {
-    let run = |history: &History, steps| {
+    let run = |history: &TransactionHistory, steps| {
         level.map_or_else(
             || check_all(history, steps),
             |level| check(history, level, steps),

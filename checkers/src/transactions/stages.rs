@@ -1,8 +1,8 @@
 //! Runs the stages of the check for one level, and makes the verdict.
 
 use super::{
-    Dependency, Edge, Figures, Finding, History, Level, RepeatedWrite, Transaction, Verdict, bank,
-    commit_order, deletes, dependencies, final_reads,
+    Dependency, Edge, Figures, Level, RepeatedWrite, Transaction, TransactionFinding,
+    TransactionHistory, TransactionVerdict, bank, commit_order, deletes, dependencies, final_reads,
     finding::Proof,
     graph::{Arc, Graph},
     index::{Index, Locals},
@@ -26,7 +26,10 @@ pub(super) struct Checker<'h> {
 }
 
 impl<'h> Checker<'h> {
-    pub(super) fn of(history: &'h History, max_steps: u64) -> Result<Self, RepeatedWrite> {
+    pub(super) fn of(
+        history: &'h TransactionHistory,
+        max_steps: u64,
+    ) -> Result<Self, RepeatedWrite> {
         let mut index = Index::of(history)?;
         let final_reads = final_reads::check(&mut index);
         store_tasks::check(&mut index);
@@ -37,7 +40,7 @@ impl<'h> Checker<'h> {
         })
     }
 
-    pub(super) fn check(&self, level: Level) -> Verdict {
+    pub(super) fn check(&self, level: Level) -> TransactionVerdict {
         let index = &self.index;
         let reads: u64 = index
             .committed()
@@ -228,7 +231,7 @@ impl<'h> Checker<'h> {
     }
 }
 
-pub(super) fn check_bank(history: &History, level: Level) -> Verdict {
+pub(super) fn check_bank(history: &TransactionHistory, level: Level) -> TransactionVerdict {
     let (locals, reads) = bank::check(history);
     let is_tested = level.isolation >= Isolation::Snapshot && reads > 0;
     let found = is_tested.then(|| forbidden(&locals, level));
@@ -288,7 +291,7 @@ fn violation(proof: Proof, key: u32, more: u64) -> Violation<Transaction> {
     };
     evidence.sort_unstable();
     evidence.dedup();
-    let finding = Finding(proof);
+    let finding = TransactionFinding(proof);
     Violation {
         invariant: finding.anomaly().invariant,
         key: finding
@@ -302,7 +305,7 @@ fn violation(proof: Proof, key: u32, more: u64) -> Violation<Transaction> {
     }
 }
 
-fn conclude(level: Level, found: StageResult, exercised: Exercised) -> Verdict {
+fn conclude(level: Level, found: StageResult, exercised: Exercised) -> TransactionVerdict {
     let (outcome, violations, unknown) = match found {
         Ok(violations) if violations.is_empty() => (Outcome::Valid, violations, Vec::new()),
         Ok(violations) => (Outcome::Violated, violations, Vec::new()),
@@ -312,7 +315,7 @@ fn conclude(level: Level, found: StageResult, exercised: Exercised) -> Verdict {
             vec![Unknown { key: None, reason }],
         ),
     };
-    Verdict {
+    TransactionVerdict {
         outcome,
         claim: level.claim(),
         replica_monotonic: false,

@@ -13,13 +13,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{
     details::{Details, Region},
     finding::Local,
-    history::{Effect, History},
+    history::{Effect, TransactionHistory},
     index::{Index, NONE, note},
 };
 use crate::history::Status;
 
 /// Whether clients chose the timestamps of a history.
-pub(super) fn has_timestamps(history: &History) -> bool {
+pub(super) fn has_timestamps(history: &TransactionHistory) -> bool {
     history
         .tables
         .details
@@ -28,7 +28,7 @@ pub(super) fn has_timestamps(history: &History) -> bool {
 }
 
 /// Whether a client asked for a split, and later lists show that none ever happened.
-pub(super) fn has_only_failed_splits(history: &History) -> bool {
+pub(super) fn has_only_failed_splits(history: &TransactionHistory) -> bool {
     let mut lists = successful(history)
         .filter_map(|(_, details)| Some((details.regions.as_ref()?, details.split.as_ref())));
     let Some((first, Some(key))) = lists.next() else {
@@ -49,7 +49,7 @@ pub(super) fn check(index: &mut Index<'_>) {
 }
 
 /// The successful operations that have details.
-fn successful(history: &History) -> impl Iterator<Item = (u32, &Details)> {
+fn successful(history: &TransactionHistory) -> impl Iterator<Item = (u32, &Details)> {
     let all = history
         .tables
         .details
@@ -59,7 +59,7 @@ fn successful(history: &History) -> impl Iterator<Item = (u32, &Details)> {
 }
 
 /// The key of an operation's first micro-operation, and the version that it wrote or read, or [`NONE`].
-fn first_step(history: &History, at: u32) -> Option<(u32, u32)> {
+fn first_step(history: &TransactionHistory, at: u32) -> Option<(u32, u32)> {
     let step = history
         .tables
         .steps(&history.operations[at as usize].action)
@@ -67,7 +67,7 @@ fn first_step(history: &History, at: u32) -> Option<(u32, u32)> {
     Some((step.key, version(history, step.effect)))
 }
 
-fn version(history: &History, effect: Effect) -> u32 {
+fn version(history: &TransactionHistory, effect: Effect) -> u32 {
     match effect {
         Effect::Write(version) => version,
         Effect::Read { start, end } => history
@@ -130,7 +130,7 @@ fn check_versions(index: &mut Index<'_>) {
 }
 
 /// The invocations and completions of successful operations with details, in the order of time. `true` is a completion.
-fn events(history: &History) -> Vec<(u64, bool, u32)> {
+fn events(history: &TransactionHistory) -> Vec<(u64, bool, u32)> {
     let times = successful(history).flat_map(|(at, _)| {
         let operation = &history.operations[at as usize];
         [

@@ -11,11 +11,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use super::{History, Level, MixedKey, convert::convert};
+use super::{Level, MixedKey, TransactionHistory, convert::convert};
 use crate::{
     claim::Claim,
     collections::{
-        history::{History as Collections, items},
+        history::{CollectionHistory, items},
         transactions::{key_name, returned},
         validation::{HistoryError, check},
     },
@@ -31,7 +31,7 @@ fn text(value: &Json) -> String {
 }
 
 /// The transactions of these calls.
-pub(crate) fn read(source: &Collections) -> Result<History, HistoryError> {
+pub(crate) fn read(source: &CollectionHistory) -> Result<TransactionHistory, HistoryError> {
     check(source)?;
     let operations = source.operations.iter();
     let steps = operations.flat_map(|operation| items(&operation.action.request));

@@ -7,7 +7,7 @@ use std::time::Instant;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Outcome,
-    collections::{Action, Call, Model, Operation},
+    collections::{Action, Call, CollectionOperation, Model},
     history::Status,
 };
 
@@ -78,20 +78,22 @@ fn long_histories_are_checked() {
     for model in Model::ALL {
         let all = (0..operations).map(|at| exchange(model, at));
         let all = all.chain(last(model, operations)).zip(0..);
-        let all = all.map(|((call, request, response), at): (_, u64)| Operation {
-            client: 0,
-            node: 0,
-            key: 0,
-            invoked: 2 * at + 1,
-            completed: Some(2 * at + 2),
-            status: Status::Ok,
-            action: Action {
-                call,
-                request: request.into(),
-                response: response.into(),
-                last: at == operations,
+        let all = all.map(
+            |((call, request, response), at): (_, u64)| CollectionOperation {
+                client: 0,
+                node: 0,
+                key: 0,
+                invoked: 2 * at + 1,
+                completed: Some(2 * at + 2),
+                status: Status::Ok,
+                action: Action {
+                    call,
+                    request: request.into(),
+                    response: response.into(),
+                    last: at == operations,
+                },
             },
-        });
+        );
         let mut history = of(model, all.collect());
         history.clients = vec!["c1".into()];
         let began = Instant::now();

@@ -9,7 +9,7 @@ use sibcheck_checkers::{
         write_history,
     },
     history::OpId,
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 use sibcheck_oracles::siblings::generate::{Shape, ShapeError, SiblingHistory, Versions};
 
@@ -108,7 +108,7 @@ fn what_is_wrong_among_many_siblings_is_found() {
     let mut violations = verdict.violations.iter();
     let violation = violations.find(|violation| violation.invariant == antichain);
     let violation = violation.unwrap();
-    let ordered = Finding::OrderedAnswer {
+    let ordered = SiblingFinding::OrderedAnswer {
         read: OpId(100),
         siblings: [3, 70],
     };
@@ -153,7 +153,7 @@ fn a_superseded_one_among_many_siblings_is_found() {
     let siblings = (0..100).map(|client| format!(" v{client}"));
     writeln!(text, "r@n1 final{}", siblings.collect::<String>()).unwrap();
     let verdict = support::verdict(&history(&text), Claim::Eventual);
-    let dominated = Finding::Dominated {
+    let dominated = SiblingFinding::Dominated {
         read: OpId(101),
         superseded: OpId(0),
         by: OpId(41),

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     AnyJudged, Claim, Invariant, Judged, Outcome, Promise,
-    collections::{Action, Call, History, Model, Operation, Tables, judge},
+    collections::{Action, Call, CollectionHistory, CollectionOperation, Model, Tables, judge},
     format::{AnyHistory, read_recorded, write_collections},
     history::{Data, Header, Status},
 };
@@ -19,7 +19,7 @@ pub(super) const BOTH: Promise = Promise {
 
 /// A history in short: an operation a line, as in `1-2 n1 add 3` and `3-4 n1 final read = [3]`. Its times may be equal.
 /// `failed` and `unknown` come before the call.
-pub(super) fn history(model: Model, text: &str) -> History {
+pub(super) fn history(model: Model, text: &str) -> CollectionHistory {
     let mut operations = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let (invocation, answered) = line.split_once(" = ").unwrap_or((line, "null"));
@@ -40,7 +40,7 @@ pub(super) fn history(model: Model, text: &str) -> History {
         let again = flag("again");
         let (call, argument) = rest.split_once(' ').unwrap_or((rest, "null"));
         let data = |text: &str| Data::from(serde_json::from_str::<Json>(text).unwrap());
-        operations.push(Operation {
+        operations.push(CollectionOperation {
             client: u32::try_from(operations.len() - usize::from(again)).unwrap(),
             node: node[1..].parse::<u32>().unwrap() - 1,
             key: 0,
@@ -63,8 +63,8 @@ pub(super) fn history(model: Model, text: &str) -> History {
     of(model, operations)
 }
 
-pub(super) fn of(model: Model, operations: Vec<Operation>) -> History {
-    History {
+pub(super) fn of(model: Model, operations: Vec<CollectionOperation>) -> CollectionHistory {
+    CollectionHistory {
         header: Header::default(),
         clients: (0..=operations.iter().map(|each| each.client).max().unwrap_or(0))
             .map(|at| format!("c{at}").into())
@@ -78,7 +78,7 @@ pub(super) fn of(model: Model, operations: Vec<Operation>) -> History {
 }
 
 /// Checks a history; one of transactions as a file of version 4.
-pub(super) fn check_any(history: &History, promise: Promise) -> Box<dyn AnyJudged> {
+pub(super) fn check_any(history: &CollectionHistory, promise: Promise) -> Box<dyn AnyJudged> {
     if history.tables.model != Model::Transactions {
         let verdict = judge(history, promise).unwrap();
         let history = history.clone().into();
@@ -92,7 +92,7 @@ pub(super) fn check_any(history: &History, promise: Promise) -> Box<dyn AnyJudge
     }
 }
 
-pub(super) fn violated(history: &History, promise: Promise) -> BTreeSet<Invariant> {
+pub(super) fn violated(history: &CollectionHistory, promise: Promise) -> BTreeSet<Invariant> {
     let checked = check_any(history, promise);
     assert!(!checked.to_json().is_null());
     let violations = checked.violations();
@@ -422,7 +422,7 @@ impl Numbers {
 }
 
 /// A small history of a set or a counter, which may be wrong in any way.
-fn random(model: Model, seed: u64) -> History {
+fn random(model: Model, seed: u64) -> CollectionHistory {
     let numbers = &mut Numbers(seed);
     let counts = matches!(model, Model::GCounter | Model::PnCounter);
     let mut operations = Vec::new();
@@ -449,7 +449,7 @@ fn random(model: Model, seed: u64) -> History {
             Status::Info,
             Status::Fail,
         ][usize::try_from(numbers.below(if reads { 3 } else { 5 })).unwrap()];
-        operations.push(Operation {
+        operations.push(CollectionOperation {
             client,
             node: u32::try_from(numbers.below(2)).unwrap(),
             key: 0,
@@ -473,29 +473,29 @@ fn random(model: Model, seed: u64) -> History {
 }
 
 /// The definitions, word by word.
-fn by_definition(history: &History) -> BTreeSet<Invariant> {
+fn by_definition(history: &CollectionHistory) -> BTreeSet<Invariant> {
     match history.tables.model {
         Model::GCounter | Model::PnCounter => counter_by_definition(history),
         _ => set_by_definition(history),
     }
 }
 
-fn adds(history: &History) -> impl Iterator<Item = &Operation> {
+fn adds(history: &CollectionHistory) -> impl Iterator<Item = &CollectionOperation> {
     let all = history.operations.iter();
     all.filter(|o| o.action.call == Call::Add && o.status != Status::Fail)
 }
 
-fn reads(history: &History) -> impl Iterator<Item = &Operation> {
+fn reads(history: &CollectionHistory) -> impl Iterator<Item = &CollectionOperation> {
     let all = history.operations.iter();
     all.filter(|o| o.action.call == Call::Read && o.status == Status::Ok)
 }
 
-fn precedes(one: &Operation, other: &Operation) -> bool {
+fn precedes(one: &CollectionOperation, other: &CollectionOperation) -> bool {
     let end = one.completed.filter(|_| one.status == Status::Ok);
     end.is_some_and(|end| end < other.invoked)
 }
 
-fn by(add: &Operation, read: &Operation) -> bool {
+fn by(add: &CollectionOperation, read: &CollectionOperation) -> bool {
     Some(add.invoked) <= read.completed
 }
 
@@ -503,7 +503,7 @@ fn number(data: &Data) -> i64 {
     data.to_json().as_i64().unwrap()
 }
 
-fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
+fn counter_by_definition(history: &CollectionHistory) -> BTreeSet<Invariant> {
     let mut broken = BTreeSet::new();
     let mut demand = |invariant, holds: bool| {
         if !holds {
@@ -529,7 +529,7 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
         };
         let possible = (0..1 << unknown.len()).any(|chosen| sum + some(chosen) == value);
         demand(Invariant::ExactSum, !read.action.last || possible);
-        let bounds = |must: &dyn Fn(&Operation) -> bool| {
+        let bounds = |must: &dyn Fn(&CollectionOperation) -> bool| {
             let part = |sign: i64| -> i64 {
                 let counts = adds(history).filter(|add| by(add, read) || must(add));
                 let counts = counts.map(|add| (must(add), number(&add.action.request)));
@@ -559,7 +559,7 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
     broken
 }
 
-fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
+fn set_by_definition(history: &CollectionHistory) -> BTreeSet<Invariant> {
     let all = &history.operations;
     let mut broken = BTreeSet::new();
     let mut demand = |invariant, holds: bool| {
@@ -567,7 +567,7 @@ fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
             broken.insert(invariant);
         }
     };
-    let elements = |read: &Operation| -> Vec<i64> {
+    let elements = |read: &CollectionOperation| -> Vec<i64> {
         read.action
             .response
             .to_json()
@@ -593,7 +593,7 @@ fn set_by_definition(history: &History) -> BTreeSet<Invariant> {
                 times == 1 || times <= sent || !known,
             );
         }
-        let known_by = |other: &Operation| -> Vec<i64> {
+        let known_by = |other: &CollectionOperation| -> Vec<i64> {
             if other.action.call == Call::Add {
                 vec![number(&other.action.request)]
             } else {

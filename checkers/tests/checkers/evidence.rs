@@ -18,7 +18,7 @@ use sibcheck_checkers::{
     format::read_history,
     history::{Action, OpId, Operation},
     judge,
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 #[test]
@@ -163,7 +163,7 @@ fn evidence(violation: &Violation) -> BTreeSet<OpId> {
 fn reaches_beyond(violation: &Violation) -> bool {
     let seen_only = matches!(
         violation.finding,
-        Finding::UpdateLost {
+        SiblingFinding::UpdateLost {
             seen_by: Some(_),
             ..
         }
@@ -190,7 +190,7 @@ pub(crate) fn tellable(history: &History, violation: &Violation) -> Result<(), S
 /// Whether a dropped sibling takes more evidence than the final read and what it returned: a
 /// refuted excuse.
 fn shows_more_than_the_drop(history: &History, violation: &Violation) -> bool {
-    let Finding::SiblingDropped {
+    let SiblingFinding::SiblingDropped {
         read,
         write,
         seen_by,
@@ -248,7 +248,7 @@ fn expectation(violation: &Violation, history: &History) -> String {
     explanation.details.retain(|_| {
         matches!(
             violation.finding,
-            sibcheck_checkers::verdict::Finding::VersionChanged { .. }
+            sibcheck_checkers::verdict::SiblingFinding::VersionChanged { .. }
         )
     });
     format!(

@@ -15,7 +15,7 @@ fn read(lines: &str) -> ImportedHistory {
         .unwrap_or_else(|error| panic!("{error}\n{lines}"))
 }
 
-fn history(import: &ImportedHistory) -> &registers::History {
+fn history(import: &ImportedHistory) -> &registers::RegisterHistory {
     match &import.history {
         AnyHistory::Registers(history) => history,
         other => panic!("{other:?}"),
@@ -36,7 +36,8 @@ fn sentences(import: &ImportedHistory) -> Vec<String> {
 
 fn statuses(import: &ImportedHistory, client: &str) -> Vec<Status> {
     let history = history(import);
-    let of_client = |op: &&registers::history::Operation| history.client_name(op.client) == client;
+    let of_client =
+        |op: &&registers::history::RegisterOperation| history.client_name(op.client) == client;
     let operations = history.operations.iter().filter(of_client);
     operations.map(|op| op.status).collect()
 }

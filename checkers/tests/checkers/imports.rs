@@ -26,7 +26,7 @@ fn read(name: &str) -> ImportedHistory {
         .unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-fn of_registers(import: &ImportedHistory) -> &registers::History {
+fn of_registers(import: &ImportedHistory) -> &registers::RegisterHistory {
     match &import.history {
         AnyHistory::Registers(history) => history,
         other => panic!("{other:?}"),

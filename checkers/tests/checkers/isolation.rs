@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     history::{Operation, Status},
-    transactions::{Builder, History, Level, check, check_all},
+    transactions::{Builder, Level, TransactionHistory, check, check_all},
 };
 use sibcheck_importers::import::{Options, import};
 use sibcheck_oracles::{
@@ -21,7 +21,7 @@ use crate::search::{self, Sample};
 
 const STEPS: u64 = 100_000_000;
 
-pub(super) fn read(text: &str) -> History {
+pub(super) fn read(text: &str) -> TransactionHistory {
     let imported = import(text.as_bytes(), "a test", &Options::default()).unwrap();
     assert_eq!(imported.error, None);
     match imported.history {

@@ -23,7 +23,7 @@ fn folder() -> PathBuf {
 }
 
 /// The verdict on a file.
-fn verdict(path: &Path) -> (registers::History, registers::Verdict) {
+fn verdict(path: &Path) -> (registers::RegisterHistory, registers::RegisterVerdict) {
     let name = path.display().to_string();
     let bytes = fs::read(path).unwrap();
     let ImportedHistory {

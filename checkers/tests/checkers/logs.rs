@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    collections::{Action, Call, History, Model, Operation, judge},
+    collections::{Action, Call, CollectionHistory, CollectionOperation, Model, judge},
     history::Status,
 };
 
@@ -15,7 +15,7 @@ use super::collections::{BOTH, Numbers, history, of, violated};
 
 /// An operation on the only log, with plain numbers.
 struct Plain<'h> {
-    operation: &'h Operation,
+    operation: &'h CollectionOperation,
     /// What a poll, a commit or a list names, or where a send was put.
     offset: u64,
     /// What a send sent.
@@ -24,7 +24,7 @@ struct Plain<'h> {
     returned: Vec<(u64, u64)>,
 }
 
-fn plain(operation: &Operation) -> Plain<'_> {
+fn plain(operation: &CollectionOperation) -> Plain<'_> {
     let call = &operation.action.call;
 
     let request = operation.action.request.to_json();
@@ -46,7 +46,7 @@ fn plain(operation: &Operation) -> Plain<'_> {
     }
 }
 
-fn random(seed: u64) -> History {
+fn random(seed: u64) -> CollectionHistory {
     let numbers = &mut Numbers(seed);
     let mut operations = Vec::new();
     let calls = [
@@ -92,7 +92,7 @@ fn random(seed: u64) -> History {
             Call::ListCommittedOffsets => json!({"k": offset}),
             _ => Json::Null,
         };
-        operations.push(Operation {
+        operations.push(CollectionOperation {
             client: client % 2,
             node: numbers.below(2) as u32,
             key: 0,
@@ -124,7 +124,7 @@ fn previous_send<'a>(all: &'a [Plain<'a>], later: &Plain<'_>) -> Option<&'a Plai
 }
 
 #[expect(clippy::too_many_lines, reason = "a paragraph for each definition")]
-fn by_definition(history: &History) -> BTreeSet<Invariant> {
+fn by_definition(history: &CollectionHistory) -> BTreeSet<Invariant> {
     let all: Vec<Plain<'_>> = history.operations.iter().map(plain).collect();
     let of = |call: Call| {
         all.iter()

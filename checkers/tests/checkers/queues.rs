@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use sibcheck_checkers::{
     Invariant,
-    collections::{Action, Call, History, Model, Operation},
+    collections::{Action, Call, CollectionHistory, CollectionOperation, Model},
     history::Status,
 };
 
@@ -16,7 +16,7 @@ use super::collections::{BOTH, Numbers, of, violated};
 /// The elements are 1 to 3.
 const ELEMENTS: std::ops::RangeInclusive<u64> = 1..=3;
 
-fn random(seed: u64) -> History {
+fn random(seed: u64) -> CollectionHistory {
     let numbers = &mut Numbers(seed);
     let mut operations = Vec::new();
     for client in 0..2 + numbers.below(6) as u32 {
@@ -31,7 +31,7 @@ fn random(seed: u64) -> History {
         let puts = numbers.below(2) == 0;
         let (element, finds) = (Json::from(1 + numbers.below(3)), numbers.below(2) == 0);
         let answered = !puts && finds && status == Status::Ok;
-        operations.push(Operation {
+        operations.push(CollectionOperation {
             client,
             node: 0,
             key: 0,
@@ -61,7 +61,7 @@ fn can_be_taken(missing: [u64; 3], unknown: usize) -> bool {
             })
 }
 
-fn by_definition(history: &History) -> BTreeSet<Invariant> {
+fn by_definition(history: &CollectionHistory) -> BTreeSet<Invariant> {
     let all = &history.operations;
     let of = |call: Call, status: Status| {
         let of_call = all.iter().filter(move |each| each.action.call == call);
@@ -77,7 +77,8 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
     };
     let mut broken = BTreeSet::new();
     for element in ELEMENTS {
-        let nowhere = |take: &Operation| put(element).all(|put| Some(put.invoked) > take.completed);
+        let nowhere =
+            |take: &CollectionOperation| put(element).all(|put| Some(put.invoked) > take.completed);
         if taken(element).any(nowhere) {
             broken.insert(Invariant::NoThinAir);
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    collections::{Action, Call, History, Model, Operation},
+    collections::{Action, Call, CollectionHistory, CollectionOperation, Model},
     history::{Data, Status},
 };
 
@@ -32,7 +32,7 @@ fn execute(request: &Json, state: &mut KeyValues) -> Vec<Json> {
 }
 
 /// Up to six transactions on two keys. Their answers come from some order, and one in two histories has a wrong one.
-fn random(seed: u64) -> History {
+fn random(seed: u64) -> CollectionHistory {
     let numbers = &mut Numbers(seed);
     let mut state = KeyValues::new();
     let mut operations = Vec::new();
@@ -70,7 +70,7 @@ fn random(seed: u64) -> History {
         } else {
             Vec::new()
         };
-        operations.push(Operation {
+        operations.push(CollectionOperation {
             client,
             node: 0,
             key: 0,
@@ -105,8 +105,8 @@ fn random(seed: u64) -> History {
 }
 
 /// The operations in short: begin, end, request and response.
-fn summaries(history: &History) -> Vec<Json> {
-    let line = |operation: &Operation| {
+fn summaries(history: &CollectionHistory) -> Vec<Json> {
+    let line = |operation: &CollectionOperation| {
         let action = &operation.action;
         let [request, response] = [&action.request, &action.response].map(Data::to_json);
         json!([operation.invoked, operation.completed, request, response])
@@ -115,8 +115,8 @@ fn summaries(history: &History) -> Vec<Json> {
 }
 
 /// Whether some order of the transactions explains all answers, by trying every order.
-fn has_order(left: &[&Operation], state: &KeyValues) -> bool {
-    let must = |operation: &&&Operation| operation.status == Status::Ok;
+fn has_order(left: &[&CollectionOperation], state: &KeyValues) -> bool {
+    let must = |operation: &&&CollectionOperation| operation.status == Status::Ok;
     if !left.iter().any(|operation| must(&operation)) {
         return true;
     }
@@ -143,7 +143,7 @@ fn random_transactions_agree_with_the_definition() {
     for seed in 0..histories {
         let history = random(seed);
         let operations = history.operations.iter();
-        let all: Vec<&Operation> = operations
+        let all: Vec<&CollectionOperation> = operations
             .filter(|one| one.status != Status::Fail)
             .collect();
         let verdict = check_any(&history, Claim::Linearizable.into());

@@ -6,7 +6,7 @@ use sibcheck_base::outside::{self, OutsideLines};
 use sibcheck_checkers::{
     Judged,
     history::{Operation, Status},
-    sequential::{Budget, Call, Exchange, History, Model, ModelError, Step, check_calls},
+    sequential::{Budget, Call, Exchange, Model, ModelError, SequentialHistory, Step, check_calls},
 };
 use sibcheck_importers::verify::{Error, OwnModel};
 use sibcheck_libraries::{Adapter, Host, LibraryError};
@@ -122,7 +122,7 @@ impl OwnModel for ModelFile {
     fn check(
         &self,
         file: &str,
-        history: History,
+        history: SequentialHistory,
         budget: Budget,
     ) -> Result<Judged<Exchange>, Error> {
         check(&self.0, file, history, budget).map_err(|failure| Error::OwnModel(Box::new(failure)))
@@ -133,7 +133,7 @@ impl OwnModel for ModelFile {
 fn check(
     adapter: &Adapter,
     file: &str,
-    history: History,
+    history: SequentialHistory,
     budget: Budget,
 ) -> Result<Judged<Exchange>, Failure> {
     let mut model = UserModel::start(adapter).map_err(|error| to_failure(adapter, &error))?;

@@ -26,7 +26,7 @@ use super::{CheckInput, Findings};
 use crate::{
     history::Sibling,
     siblings::{mangled::mangled_write, provenance::ValueOrigin, write_set::WriteSet},
-    verdict::{Finding, ThinAir},
+    verdict::{SiblingFinding, ThinAir},
 };
 
 pub(super) fn no_thin_air(input: &CheckInput<'_, '_>, found: &mut Findings) {
@@ -51,7 +51,7 @@ pub(super) fn no_thin_air(input: &CheckInput<'_, '_>, found: &mut Findings) {
                 evidence.extend(origin.write().or_else(mangled));
                 (
                     evidence,
-                    Finding::ThinAir {
+                    SiblingFinding::ThinAir {
                         read: read.id,
                         sibling,
                         origin,
@@ -90,7 +90,7 @@ pub(super) fn no_duplicate_sibling(input: &CheckInput<'_, '_>, found: &mut Findi
                 found.violated(|| {
                     (
                         vec![read.id],
-                        Finding::Duplicate {
+                        SiblingFinding::Duplicate {
                             read: read.id,
                             siblings,
                         },

@@ -35,7 +35,7 @@ use super::{CheckInput, Findings};
 use crate::{
     history::{OpId, Status, TimeNs},
     siblings::causality::KeyView,
-    verdict::{Finding, Reason},
+    verdict::{Reason, SiblingFinding},
 };
 
 /// A write and the reads of its value.
@@ -104,7 +104,7 @@ fn clusters(view: &KeyView<'_>, found: &mut Findings) -> Vec<ValueCluster> {
             _ => found.violated(|| {
                 let mut evidence: Vec<_> = view.ids(&read.returned).collect();
                 evidence.push(read.id);
-                (evidence, Finding::RegisterSplit { read: read.id })
+                (evidence, SiblingFinding::RegisterSplit { read: read.id })
             }),
         }
     }
@@ -152,7 +152,7 @@ fn conflict(
     view: &KeyView<'_>,
     first: &ValueCluster,
     second: &ValueCluster,
-) -> Option<(Vec<OpId>, Finding)> {
+) -> Option<(Vec<OpId>, SiblingFinding)> {
     let mut kept = [*first, *second];
     if !conflicting(&kept) {
         return None;
@@ -211,7 +211,7 @@ fn conflict(
     ];
     let mut evidence: Vec<_> = spans.iter().flatten().map(|span| span.op).collect();
     evidence.extend(first.write.into_iter().chain(second.write));
-    let finding = Finding::RegisterWentBack {
+    let finding = SiblingFinding::RegisterWentBack {
         read: first.last_begun?.op,
         first_done: first.first_done.map(|span| span.op),
         replaced_by: second.write?,
@@ -230,7 +230,7 @@ const MAX_PAIRWISE_OPERATIONS: usize = 200;
 
 /// A cycle of clusters that each have to come before the next. It is possible only where a client
 /// invoked an operation at the instant at which its previous one completed.
-fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, Finding)> {
+fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, SiblingFinding)> {
     if !invokes_without_delay(view) {
         return None;
     }
@@ -277,7 +277,7 @@ fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, Finding)> {
     let writes = circle.iter().filter_map(|cluster| cluster.checked_sub(1));
     let mut evidence: Vec<OpId> = writes.map(|write| view.writes[write].id).collect();
     evidence.extend(steps.as_flattened());
-    Some((evidence, Finding::RegisterCircle { steps }))
+    Some((evidence, SiblingFinding::RegisterCircle { steps }))
 }
 
 /// Whether a client invoked an operation at the instant at which its previous one completed.

@@ -25,7 +25,7 @@ use crate::{
         provenance::{OpKind, OpRecord},
         same_answer::ReadResponse,
     },
-    verdict::{Difference, Finding},
+    verdict::{Difference, SiblingFinding},
 };
 
 pub(super) fn convergence<'h>(input: &CheckInput<'_, 'h>, found: &mut Findings) {
@@ -56,7 +56,7 @@ pub(super) fn convergence<'h>(input: &CheckInput<'_, 'h>, found: &mut Findings) 
                     Difference::Contexts => Vec::new(),
                 };
                 evidence.extend(reads);
-                (evidence, Finding::Diverged { reads, difference })
+                (evidence, SiblingFinding::Diverged { reads, difference })
             });
         }
     }

@@ -36,7 +36,7 @@ use crate::{
         provenance::OpKind,
         write_chains::{BegunChains, WriteChains},
     },
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 pub(super) fn dominance(input: &CheckInput<'_, '_>, found: &mut Findings) {
@@ -59,7 +59,7 @@ pub(super) fn dominance(input: &CheckInput<'_, '_>, found: &mut Findings) {
                     found.violated(|| {
                         let mut evidence = view.proof(superseded, by);
                         evidence.push(read.id);
-                        let finding = Finding::Dominated {
+                        let finding = SiblingFinding::Dominated {
                             read: read.id,
                             superseded: view.writes[superseded].id,
                             by: view.writes[by].id,
@@ -101,7 +101,7 @@ pub(super) fn bounded_siblings(input: &CheckInput<'_, '_>, found: &mut Findings)
                 evidence.push(read.id);
                 (
                     evidence,
-                    Finding::TooManySiblings {
+                    SiblingFinding::TooManySiblings {
                         read: read.id,
                         chains,
                     },

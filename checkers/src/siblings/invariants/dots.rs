@@ -36,7 +36,7 @@ use crate::{
         dot_growth::DotGrowth,
         same_clock::{includes, includes_dot},
     },
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 pub(super) fn context_covers(input: &CheckInput<'_, '_>, found: &mut Findings) {
@@ -63,7 +63,7 @@ fn look_for_omitted_dots(view: &KeyView<'_>, found: &mut Findings) {
                 found.violated(|| {
                     (
                         vec![read.id],
-                        Finding::ContextOmitsDot {
+                        SiblingFinding::ContextOmitsDot {
                             read: read.id,
                             sibling,
                         },
@@ -139,7 +139,7 @@ fn look_for_shrunk_contexts(input: &CheckInput<'_, '_>, found: &mut Findings) {
                     let read = read.id;
                     (
                         vec![earlier, read],
-                        Finding::ContextShrank { earlier, read },
+                        SiblingFinding::ContextShrank { earlier, read },
                     )
                 });
             }
@@ -200,7 +200,12 @@ pub(super) fn dot_discipline(input: &CheckInput<'_, '_>, found: &mut Findings) {
         };
         found.tested();
         if clocks.has_row(number) && clocks.holds_dot(number, number) {
-            found.violated(|| (vec![write.id], Finding::DotInOwnPast { write: write.id }));
+            found.violated(|| {
+                (
+                    vec![write.id],
+                    SiblingFinding::DotInOwnPast { write: write.id },
+                )
+            });
         }
         let acknowledged = if write.acknowledged() {
             write.completed
@@ -214,7 +219,7 @@ pub(super) fn dot_discipline(input: &CheckInput<'_, '_>, found: &mut Findings) {
             found.violated(|| {
                 (
                     vec![earlier, later],
-                    Finding::CounterNotGrown { earlier, later },
+                    SiblingFinding::CounterNotGrown { earlier, later },
                 )
             });
         }

@@ -20,7 +20,7 @@
 use crate::{
     history::OpId,
     siblings::causality::{KeyView, OpView, ReadView},
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 /// A write that a read lacks, and the operations that prove it.
@@ -66,8 +66,8 @@ impl<'v, 'h> MissingWrite<'v, 'h> {
     }
 
     /// The finding that the read lacks a write that was acknowledged before it.
-    pub(super) fn missed(self) -> (Vec<OpId>, Finding) {
-        let finding = Finding::WriteMissed {
+    pub(super) fn missed(self) -> (Vec<OpId>, SiblingFinding) {
+        let finding = SiblingFinding::WriteMissed {
             read: self.read.id,
             write: self.view.writes[self.write].id,
             ignored: self.ignored,
@@ -75,7 +75,7 @@ impl<'v, 'h> MissingWrite<'v, 'h> {
         self.proves(finding)
     }
 
-    pub(super) fn proves(mut self, finding: Finding) -> (Vec<OpId>, Finding) {
+    pub(super) fn proves(mut self, finding: SiblingFinding) -> (Vec<OpId>, SiblingFinding) {
         if self.ignored.is_none() {
             self.evidence.extend(self.in_time());
             self.evidence.extend(self.not_deleted());

@@ -55,7 +55,7 @@ use crate::{
     object_model::ObjectModel,
     parallel::map_each,
     siblings::{causality::KeyView, clock_table::ClockTable, happens_before::Causes},
-    verdict::{Finding, Invariant, Reason, Violation},
+    verdict::{Invariant, Reason, SiblingFinding, Violation},
 };
 
 pub(crate) use local_results::LocalResults;
@@ -184,7 +184,7 @@ pub(crate) struct InvariantResult {
 #[derive(Default)]
 pub(crate) struct Findings {
     tested: u64,
-    first: Option<(Vec<OpId>, Finding)>,
+    first: Option<(Vec<OpId>, SiblingFinding)>,
     more: u64,
     open: Option<Reason>,
 }
@@ -216,7 +216,10 @@ impl Findings {
     }
 
     /// Records a violation, provided that `proof` finds evidence for it.
-    pub(crate) fn violated_if(&mut self, proof: impl FnOnce() -> Option<(Vec<OpId>, Finding)>) {
+    pub(crate) fn violated_if(
+        &mut self,
+        proof: impl FnOnce() -> Option<(Vec<OpId>, SiblingFinding)>,
+    ) {
         if self.first.is_some() {
             self.more += 1;
         } else if let Some(proof) = proof() {
@@ -225,7 +228,7 @@ impl Findings {
     }
 
     /// Records a violation. The evidence may be in any order and contain repetitions.
-    pub(crate) fn violated(&mut self, proof: impl FnOnce() -> (Vec<OpId>, Finding)) {
+    pub(crate) fn violated(&mut self, proof: impl FnOnce() -> (Vec<OpId>, SiblingFinding)) {
         if self.first.is_some() {
             self.more += 1;
             return;

@@ -51,7 +51,7 @@ use crate::{
         causality::{KeyView, ReadView},
         write_set::{BITS, WriteSet, ones},
     },
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 /// A write that is due in a final read but missing from it.
@@ -65,16 +65,21 @@ pub(super) struct Missing {
 
 impl Missing {
     /// The finding that `read` lacks the write. `ignored` is a returned sibling that the write must supersede.
-    pub(super) fn finding(&self, view: &KeyView<'_>, read: OpId, ignored: Option<OpId>) -> Finding {
+    pub(super) fn finding(
+        &self,
+        view: &KeyView<'_>,
+        read: OpId,
+        ignored: Option<OpId>,
+    ) -> SiblingFinding {
         let (write, seen_by) = (view.writes[self.write].id, self.seen_by);
         match self.beside {
-            Some(beside) => Finding::SiblingDropped {
+            Some(beside) => SiblingFinding::SiblingDropped {
                 read,
                 write,
                 seen_by,
                 beside: view.writes[beside].id,
             },
-            None => Finding::UpdateLost {
+            None => SiblingFinding::UpdateLost {
                 read,
                 write,
                 seen_by,
@@ -184,7 +189,7 @@ pub(super) fn no_resurrection(input: &CheckInput<'_, '_>, found: &mut Findings) 
             found.violated(|| {
                 let mut evidence = view.proof(write, by);
                 evidence.extend([earlier.id, read.id]);
-                let finding = Finding::Resurrected {
+                let finding = SiblingFinding::Resurrected {
                     read: read.id,
                     write: view.writes[write].id,
                     by: view.writes[by].id,

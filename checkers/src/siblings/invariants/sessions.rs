@@ -46,7 +46,7 @@ use crate::{
         semantics::Semantics,
         write_set::WriteSet,
     },
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 pub(super) fn read_your_writes(input: &CheckInput<'_, '_>, found: &mut Findings) {
@@ -127,7 +127,7 @@ fn went_back(
                 .then_some((earlier, write))
         })?;
         let missing_write = MissingWrite::of(view, read, write).returned_by(earlier);
-        let finding = Finding::ReadWentBack {
+        let finding = SiblingFinding::ReadWentBack {
             earlier: earlier.id,
             read: read.id,
             write: view.writes[write].id,
@@ -153,7 +153,7 @@ pub(super) fn monotonic_writes(input: &CheckInput<'_, '_>, found: &mut Findings)
             let Some(write) = missing else { continue };
             found.violated(|| {
                 let missing_write = MissingWrite::of(view, read, write);
-                let finding = Finding::WritesReordered {
+                let finding = SiblingFinding::WritesReordered {
                     read: read.id,
                     missed: view.writes[write].id,
                     saw: view.writes[saw].id,
@@ -182,7 +182,7 @@ pub(super) fn writes_follow_reads(input: &CheckInput<'_, '_>, found: &mut Findin
                 view.precedes(earlier.id, by.id).then_some((earlier, write))
             })?;
             let missing_write = MissingWrite::of(view, read, write).returned_by(earlier);
-            let finding = Finding::ReadNotFollowed {
+            let finding = SiblingFinding::ReadNotFollowed {
                 read: read.id,
                 missed: view.writes[write].id,
                 seen_by: earlier.id,

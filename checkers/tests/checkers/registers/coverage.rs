@@ -8,8 +8,8 @@ use std::{fmt, ops::AddAssign};
 
 use serde_json::Value as Json;
 use sibcheck_checkers::registers::{
-    History, Verdict,
-    history::{Action, Operation, Status, ValueId},
+    RegisterHistory, RegisterVerdict,
+    history::{Action, RegisterOperation, Status, ValueId},
 };
 
 use crate::support::coverage::{Column, Decision, InvocationRank, Meets, Table, column, columns};
@@ -215,11 +215,11 @@ const LISTED: [ListingOrder; 3] = [
 
 impl Coverage {
     /// Counts what there is in a history, and under which verdict, where one was asked for.
-    pub(super) fn add(&mut self, history: &History, verdict: Option<&Verdict>) {
+    pub(super) fn add(&mut self, history: &RegisterHistory, verdict: Option<&RegisterVerdict>) {
         if history.operations.len() < 2 {
             return;
         }
-        let end = |op: &Operation| match op.status {
+        let end = |op: &RegisterOperation| match op.status {
             Status::Info => None,
             _ => Some(op.completed.unwrap_or(op.invoked)),
         };
@@ -285,7 +285,7 @@ impl Coverage {
     }
 }
 
-fn outcome(operation: &Operation) -> OperationResult {
+fn outcome(operation: &RegisterOperation) -> OperationResult {
     match (operation.status, operation.action) {
         (Status::Ok, Action::CompareAndSet { swapped: false, .. }) => OperationResult::Refused,
         (Status::Ok, _) => OperationResult::Ok,
@@ -294,7 +294,7 @@ fn outcome(operation: &Operation) -> OperationResult {
     }
 }
 
-fn named(operation: &Operation) -> Vec<(RegisterEffect, Option<ValueId>)> {
+fn named(operation: &RegisterOperation) -> Vec<(RegisterEffect, Option<ValueId>)> {
     match operation.action {
         Action::Read(returned) if operation.status == Status::Ok => {
             vec![(RegisterEffect::Reads, returned)]
@@ -312,7 +312,7 @@ fn named(operation: &Operation) -> Vec<(RegisterEffect, Option<ValueId>)> {
 }
 
 /// What an operation writes if it takes effect.
-fn writes(operation: &Operation, value: ValueId) -> bool {
+fn writes(operation: &RegisterOperation, value: ValueId) -> bool {
     match operation.action {
         Action::Write(written) => written == value,
         Action::CompareAndSet { new, .. } => new == value,
@@ -320,7 +320,7 @@ fn writes(operation: &Operation, value: ValueId) -> bool {
     }
 }
 
-fn takes_effect(operation: &Operation) -> bool {
+fn takes_effect(operation: &RegisterOperation) -> bool {
     matches!(
         outcome(operation),
         OperationResult::Ok | OperationResult::Unknown
@@ -328,7 +328,12 @@ fn takes_effect(operation: &Operation) -> bool {
 }
 
 /// Where a value is from that operation `at` observes, or who else has to do with what it writes.
-fn origin(history: &History, at: usize, does: RegisterEffect, value: Option<ValueId>) -> ValueRole {
+fn origin(
+    history: &RegisterHistory,
+    at: usize,
+    does: RegisterEffect,
+    value: Option<ValueId>,
+) -> ValueRole {
     let Some(value) = value else {
         return ValueRole::Unanswered;
     };
@@ -339,16 +344,16 @@ fn origin(history: &History, at: usize, does: RegisterEffect, value: Option<Valu
     }
 }
 
-fn others(history: &History, at: usize) -> impl Iterator<Item = &Operation> {
+fn others(history: &RegisterHistory, at: usize) -> impl Iterator<Item = &RegisterOperation> {
     let all = history.operations.iter().enumerate();
     all.filter(move |(other, _)| *other != at).map(|(_, op)| op)
 }
 
-fn observed(history: &History, at: usize, value: ValueId) -> ValueRole {
+fn observed(history: &RegisterHistory, at: usize, value: ValueId) -> ValueRole {
     let wrote: Vec<_> = others(history, at).filter(|op| writes(op, value)).collect();
     let counted: Vec<_> = wrote.iter().filter(|op| takes_effect(op)).collect();
     let text = history.value(value).as_str().unwrap_or_default();
-    let ends_with = |op: &Operation| match op.action {
+    let ends_with = |op: &RegisterOperation| match op.action {
         Action::Append(added) if takes_effect(op) => {
             let added = history.value(added).as_str().unwrap_or_default();
             !added.is_empty() && text.ends_with(added)
@@ -366,13 +371,14 @@ fn observed(history: &History, at: usize, value: ValueId) -> ValueRole {
     }
 }
 
-fn written(history: &History, at: usize, value: ValueId) -> ValueRole {
-    let itself = |op: &Operation| match op.action {
+fn written(history: &RegisterHistory, at: usize, value: ValueId) -> ValueRole {
+    let itself = |op: &RegisterOperation| match op.action {
         Action::CompareAndSet { expected, .. } => expected == value,
         _ => false,
     };
-    let read = |op: &Operation| op.action == Action::Read(Some(value)) && op.status == Status::Ok;
-    let again = |op: &Operation| takes_effect(op) && writes(op, value);
+    let read =
+        |op: &RegisterOperation| op.action == Action::Read(Some(value)) && op.status == Status::Ok;
+    let again = |op: &RegisterOperation| takes_effect(op) && writes(op, value);
     if itself(&history.operations[at]) {
         ValueRole::SwappedForItself
     } else if value == history.tables.initial {
@@ -388,17 +394,17 @@ fn written(history: &History, at: usize, value: ValueId) -> ValueRole {
     }
 }
 
-fn appended(history: &History, at: usize, value: ValueId) -> ValueRole {
+fn appended(history: &RegisterHistory, at: usize, value: ValueId) -> ValueRole {
     let text = |value: ValueId| history.value(value).as_str().unwrap_or_default();
     let added = text(value);
-    let same = |op: &Operation| op.action == Action::Append(value) && takes_effect(op);
-    let begins = |op: &Operation| match op.action {
+    let same = |op: &RegisterOperation| op.action == Action::Append(value) && takes_effect(op);
+    let begins = |op: &RegisterOperation| match op.action {
         Action::Write(other) | Action::Append(other) if takes_effect(op) => {
             text(other).starts_with(added)
         }
         _ => false,
     };
-    let shows = |op: &Operation| match op.action {
+    let shows = |op: &RegisterOperation| match op.action {
         Action::Read(Some(seen)) | Action::CompareAndSet { expected: seen, .. } => {
             op.status == Status::Ok && text(seen).contains(added)
         }
@@ -418,7 +424,7 @@ fn appended(history: &History, at: usize, value: ValueId) -> ValueRole {
 }
 
 /// The chain of unknown outcomes whose end an answer shows.
-fn chain(history: &History, at: usize) -> Option<(usize, Begins, ListingOrder)> {
+fn chain(history: &RegisterHistory, at: usize) -> Option<(usize, Begins, ListingOrder)> {
     let one = &history.operations[at];
     let mut seen = match (one.status, one.action) {
         (Status::Ok, Action::Read(Some(value))) => value,

@@ -6,10 +6,10 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     registers::{
-        Budget, History, Verdict, Violation,
-        history::{Action, OpId, Operation, Status},
+        Budget, RegisterHistory, RegisterVerdict, RegisterViolation,
+        history::{Action, OpId, RegisterOperation, Status},
         judge, judge_by_search,
-        verdict::Finding,
+        verdict::RegisterFinding,
     },
 };
 use sibcheck_importers::import::{Options, import, write_registers};
@@ -25,7 +25,7 @@ use super::notation::text;
 /// # Errors
 ///
 /// Where that is not so, with the history.
-pub(super) fn agree(history: &History) -> Result<Verdict, String> {
+pub(super) fn agree(history: &RegisterHistory) -> Result<RegisterVerdict, String> {
     let about = |what: &str| format!("{what}\n{}", text(history));
     let linearizable = brute_force::linearizable(history);
     let verdict = judge(history, Budget::default()).map_err(|error| about(&error.to_string()))?;
@@ -44,7 +44,7 @@ pub(super) fn agree(history: &History) -> Result<Verdict, String> {
     }
     let mut reversed = history.clone();
     reversed.operations.reverse();
-    let outcome = |history: &History| judge(history, Budget::default()).map(|v| v.outcome);
+    let outcome = |history: &RegisterHistory| judge(history, Budget::default()).map(|v| v.outcome);
     if outcome(&reversed) != Ok(verdict.outcome) {
         return Err(about(&format!("{verdict:?} listed in another order")));
     }
@@ -66,7 +66,7 @@ pub(super) fn agree(history: &History) -> Result<Verdict, String> {
 /// # Errors
 ///
 /// Where it does not.
-pub(super) fn written_and_read(history: &History) -> Result<History, String> {
+pub(super) fn written_and_read(history: &RegisterHistory) -> Result<RegisterHistory, String> {
     if history.operations.is_empty() {
         return Ok(history.clone());
     }
@@ -95,12 +95,12 @@ struct PartialOrder {
 }
 
 impl PartialOrder {
-    fn of(history: &History) -> Self {
+    fn of(history: &RegisterHistory) -> Self {
         // In the order of the lines in a file, which numbers operations by their invocations.
-        let mut listed: Vec<&Operation> = history.operations.iter().collect();
+        let mut listed: Vec<&RegisterOperation> = history.operations.iter().collect();
         listed.sort_by_key(|operation| operation.invoked);
         let value = |id| history.value(id).to_string();
-        let describe = |operation: &&Operation| {
+        let describe = |operation: &&RegisterOperation| {
             let key = history.key_name(operation.key);
             let action = match operation.action {
                 Action::Read(Some(returned)) if operation.status == Status::Ok => value(returned),
@@ -133,7 +133,7 @@ impl PartialOrder {
 }
 
 /// The evidence fails by itself, and no longer without any read of it.
-fn minimal(history: &History, violation: &Violation) -> Result<(), String> {
+fn minimal(history: &RegisterHistory, violation: &RegisterViolation) -> Result<(), String> {
     if !brute_force::proves(history, violation) {
         return Err("the evidence proves nothing".to_owned());
     }
@@ -144,7 +144,7 @@ fn minimal(history: &History, violation: &Violation) -> Result<(), String> {
     // What a string says of the appends before it takes them to be left out.
     let appends = (0..).zip(&history.operations);
     let appends = appends.filter(|(_, op)| matches!(op.action, Action::Append(_)));
-    if appends.count() > 0 && !matches!(violation.finding.what, Finding::NoOrder { .. }) {
+    if appends.count() > 0 && !matches!(violation.finding.what, RegisterFinding::NoOrder { .. }) {
         return Ok(());
     }
     let reads = |op: &&OpId| matches!(action(op), Action::Read(_));

@@ -20,8 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::registers::{
-    Budget, History,
-    history::{Action, Clock, Interner, Operation, Status, Time},
+    Budget, RegisterHistory,
+    history::{Action, Clock, Interner, RegisterOperation, Status, Time},
     judge, judge_by_search,
 };
 use sibcheck_oracles::registers::brute_force;
@@ -33,7 +33,7 @@ use crate::search::Sample;
 struct RegisterScope {
     name: &'static str,
     /// What the register holds at first, and what each operation may do and come to.
-    template: History,
+    template: RegisterHistory,
     choices: Vec<(Action, Status)>,
     /// For each way to rename values what becomes of each choice, where that is a choice.
     renamings: Vec<Vec<Option<usize>>>,
@@ -208,7 +208,7 @@ impl RegisterScope {
             for &at in &orders.listed[listed] {
                 let (action, status) = self.choices[choices[at]];
                 let (from, to) = order[at];
-                history.operations.push(Operation {
+                history.operations.push(RegisterOperation {
                     client: 0,
                     node: 0,
                     key: 0,
@@ -254,7 +254,7 @@ fn permutations(many: usize) -> Vec<Vec<usize>> {
 }
 
 /// For every other way to name the values that are not special, what becomes of each choice.
-fn renamings(template: &History, choices: &[(Action, Status)]) -> Vec<Vec<Option<usize>>> {
+fn renamings(template: &RegisterHistory, choices: &[(Action, Status)]) -> Vec<Vec<Option<usize>>> {
     let described = |(action, status): &(Action, Status), named: &dyn Fn(char) -> char| {
         // Null has letters too.
         let value = |id| match template.value(id) {
@@ -295,7 +295,7 @@ fn renamings(template: &History, choices: &[(Action, Status)]) -> Vec<Vec<Option
 }
 
 /// Whether a history is violated, and whether zones found out, after all checkers agreed.
-fn compare_checkers(history: &History) -> Result<(bool, bool), String> {
+fn compare_checkers(history: &RegisterHistory) -> Result<(bool, bool), String> {
     let about = |what: String| format!("{what}\n{}", text(history));
     let expected = brute_force::linearizable(history).map_err(|error| about(error.to_string()))?;
     let verdict = judge(history, Budget::default()).map_err(|error| about(error.to_string()))?;

@@ -17,8 +17,8 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     registers::{
-        Budget, History,
-        history::{Action, Clock, Interner, Operation, Status},
+        Budget, RegisterHistory,
+        history::{Action, Clock, Interner, RegisterOperation, Status},
         judge,
         verdict::Reason,
     },
@@ -52,7 +52,7 @@ fn generated_histories_have_their_verdicts() {
             assert!(violation.evidence.len() <= 4, "{violation:?}");
             assert!(brute_force::proves(&history, violation), "{violation:?}");
         }
-        let unknown = |operation: &&Operation| operation.status == Status::Info;
+        let unknown = |operation: &&RegisterOperation| operation.status == Status::Info;
         let unknown = history.operations.iter().filter(unknown).count();
         assert_eq!(unknown, shape.unknown as usize);
         let lines = {
@@ -96,7 +96,7 @@ fn a_search_that_grows_too_wide_is_given_up() {
     let (initial, unread) = (names.value(&Json::Null), names.value(&json!("unread")));
     let mut operations = Vec::new();
     let mut push = |names: &mut Interner, action, invoked: u64, completed| {
-        operations.push(Operation {
+        operations.push(RegisterOperation {
             client: names.client(&invoked.to_string()),
             node: 0,
             key: names.key("x"),
@@ -153,7 +153,7 @@ fn a_search_that_grows_too_wide_is_given_up() {
 #[test]
 fn histories_that_contradict_themselves_are_refused() {
     let good = notation::register(&Json::Null, "1..2 write 1\n3..4 read 1");
-    let broken = |change: fn(&mut History)| {
+    let broken = |change: fn(&mut RegisterHistory)| {
         let mut history = good.clone();
         change(&mut history);
         let error = judge(&history, Budget::default()).unwrap_err();

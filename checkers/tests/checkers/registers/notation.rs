@@ -12,12 +12,12 @@
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::registers::{
-    History,
-    history::{Action, Clock, Interner, Operation, Status},
+    RegisterHistory,
+    history::{Action, Clock, Interner, RegisterOperation, Status},
 };
 
 /// Reads the notation; `initial` is what the register holds at first.
-pub(crate) fn register(initial: &Json, text: &str) -> History {
+pub(crate) fn register(initial: &Json, text: &str) -> RegisterHistory {
     let mut names = Interner::default();
     let initial = names.value(initial);
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
@@ -46,7 +46,7 @@ pub(crate) fn register(initial: &Json, text: &str) -> History {
             None if to == "?" => (Status::Info, None),
             None => (Status::Ok, Some(to)),
         };
-        operations.push(Operation {
+        operations.push(RegisterOperation {
             client: names.client(&format!("c{}", number + 1)),
             node: 0,
             key: names.key("x"),
@@ -60,7 +60,7 @@ pub(crate) fn register(initial: &Json, text: &str) -> History {
 }
 
 /// Writes the notation, after what the register holds at first.
-pub(super) fn text(history: &History) -> String {
+pub(super) fn text(history: &RegisterHistory) -> String {
     let value = |id| history.value(id).to_string();
     let mut text = format!("initially {}\n", value(history.tables.initial));
     for operation in &history.operations {

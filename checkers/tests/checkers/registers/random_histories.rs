@@ -12,8 +12,8 @@
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::registers::{
-    History,
-    history::{Action, Clock, Interner, Operation, Status, ValueId},
+    RegisterHistory,
+    history::{Action, Clock, Interner, RegisterOperation, Status, ValueId},
 };
 
 use crate::support::model::Dice;
@@ -130,7 +130,7 @@ fn after(held: &Json, kind: RegisterFunction, expected: &Json, value: &Json) -> 
 }
 
 /// Draws a history; `true` beside it where a register answered so.
-pub(super) fn draw(seed: u64) -> (History, bool) {
+pub(super) fn draw(seed: u64) -> (RegisterHistory, bool) {
     let mut dice = Dice::new(seed ^ 0x5eed_0000_0000);
     let shape = RegisterShape::draw(&mut dice);
     let mut names = Interner::default();
@@ -139,7 +139,7 @@ pub(super) fn draw(seed: u64) -> (History, bool) {
     let (run, draw) = match kind {
         0 | 1 => (
             true,
-            run_of as fn(&mut Dice, &RegisterShape, &mut Interner) -> Vec<Operation>,
+            run_of as fn(&mut Dice, &RegisterShape, &mut Interner) -> Vec<RegisterOperation>,
         ),
         2 => (false, any as _),
         _ => (false, chained as _),
@@ -159,7 +159,7 @@ pub(super) fn draw(seed: u64) -> (History, bool) {
 }
 
 /// A register, whose operations take effect within their time.
-fn run_of(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<Operation> {
+fn run_of(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<RegisterOperation> {
     let mut points: Vec<usize> = (0..shape.operations)
         .map(|_| dice.roll(shape.moments))
         .collect();
@@ -212,7 +212,7 @@ fn run_of(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<O
         let [early, late] = [(); 2].map(|()| dice.roll(shape.longest));
         let invoked = point.saturating_sub(early) as u64;
         let completed = (point + late) as u64;
-        operations.push(Operation {
+        operations.push(RegisterOperation {
             client: names.client(&format!("c{}", number + 1)),
             node: 0,
             key: names.key("x"),
@@ -226,7 +226,7 @@ fn run_of(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<O
 }
 
 /// Operations that are drawn one by one.
-fn any(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<Operation> {
+fn any(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<RegisterOperation> {
     let draw = |number| {
         let status = shape.status(dice);
         let other = dice.roll(shape.operations);
@@ -255,10 +255,10 @@ fn operation(
     names: &mut Interner,
     number: usize,
     (action, status): (Action, Status),
-) -> Operation {
+) -> RegisterOperation {
     let invoked = dice.roll(shape.moments) as u64;
     let length = dice.roll(shape.longest) as u64;
-    Operation {
+    RegisterOperation {
         client: names.client(&format!("c{}", number + 1)),
         node: 0,
         key: names.key("x"),
@@ -270,7 +270,7 @@ fn operation(
 }
 
 /// Unknown outcomes, each of which shows the one before, an answer that shows the last, and others.
-fn chained(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<Operation> {
+fn chained(dice: &mut Dice, shape: &RegisterShape, names: &mut Interner) -> Vec<RegisterOperation> {
     let mut actions = Vec::new();
     let swaps = 1 + dice.roll(4);
     let written = json!("w");
@@ -352,7 +352,7 @@ fn observable(dice: &mut Dice, shape: &RegisterShape, other: usize) -> Json {
 fn change(
     dice: &mut Dice,
     shape: &RegisterShape,
-    operations: &mut [Operation],
+    operations: &mut [RegisterOperation],
     names: &mut Interner,
 ) {
     let [at, other] = [(); 2].map(|()| dice.roll(operations.len()));

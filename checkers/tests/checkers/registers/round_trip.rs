@@ -5,8 +5,8 @@
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::registers::{
-    Budget, History,
-    history::{Action, Clock, Interner, Operation, Status},
+    Budget, RegisterHistory,
+    history::{Action, Clock, Interner, RegisterOperation, Status},
     judge,
 };
 
@@ -33,7 +33,7 @@ fn values() -> Vec<Json> {
     ]
 }
 
-fn random(dice: &mut Dice) -> History {
+fn random(dice: &mut Dice) -> RegisterHistory {
     let mut names = Interner::default();
     let all = values();
     let initial = names.value(&all[dice.roll(all.len())]);
@@ -56,7 +56,7 @@ fn random(dice: &mut Dice) -> History {
         };
         let invoked = dice.roll(6) as u64;
         let completes = status == Status::Ok || dice.once_in(2);
-        Operation {
+        RegisterOperation {
             client: names.client(clients[dice.roll(clients.len())]),
             node: 0,
             key: names.key(["", "x", "sibcheck_history"][dice.roll(3)]),

@@ -9,8 +9,8 @@ use sibcheck_checkers::{
     Claim, Invariant, Judged, Object, Outcome,
     format::{AnyHistory, read_recorded, write_registers},
     registers::{
-        Budget, CLAIMS, History,
-        history::{Action, OpId, Operation, Status},
+        Budget, CLAIMS, RegisterHistory,
+        history::{Action, OpId, RegisterOperation, Status},
         judge, judge_all_claims, judge_claim,
     },
     verdict::Reason,
@@ -34,7 +34,7 @@ const WEAKER: [Invariant; 6] = [
 const ENOUGH: u64 = 40_000;
 
 /// A small history with nodes, clients and marks on reads; `None` if it has appends.
-fn random_case(seed: u64) -> Option<History> {
+fn random_case(seed: u64) -> Option<RegisterHistory> {
     let (mut history, _) = draw(seed);
     let appends = |action: &Action| matches!(action, Action::Append(_));
     if history.operations.iter().any(|op| appends(&op.action)) {
@@ -55,7 +55,7 @@ fn random_case(seed: u64) -> Option<History> {
         let values = history.tables.values.len();
         for number in 0..2 + dice.roll(2) as u64 {
             let value = u32::try_from(dice.roll(values)).unwrap();
-            history.operations.push(Operation {
+            history.operations.push(RegisterOperation {
                 client: 0,
                 node: 0,
                 key: 0,
@@ -92,7 +92,7 @@ fn random_case(seed: u64) -> Option<History> {
     Some(history)
 }
 
-fn found(history: &History) -> BTreeMap<Invariant, bool> {
+fn found(history: &RegisterHistory) -> BTreeMap<Invariant, bool> {
     let mut found = BTreeMap::new();
     for claim in CLAIMS
         .into_iter()
@@ -118,7 +118,7 @@ fn found(history: &History) -> BTreeMap<Invariant, bool> {
     found
 }
 
-fn again(history: &History) -> History {
+fn again(history: &RegisterHistory) -> RegisterHistory {
     let mut bytes = Vec::new();
     write_registers(history, &mut bytes).unwrap();
     match read_recorded(bytes.as_slice()).unwrap() {
@@ -172,7 +172,7 @@ fn the_checker_agrees_with_the_definitions() {
 }
 
 /// A history with nodes and final reads: `1..2 c1@n1 write 1`, and `final` for a final read.
-fn with_nodes(lines: &str) -> History {
+fn with_nodes(lines: &str) -> RegisterHistory {
     let mut plain = String::new();
     let mut who = Vec::new();
     for line in lines.lines() {
@@ -211,7 +211,7 @@ fn with_nodes(lines: &str) -> History {
 }
 
 #[track_caller]
-fn violated(history: &History, claim: Claim) -> Vec<Invariant> {
+fn violated(history: &RegisterHistory, claim: Claim) -> Vec<Invariant> {
     let verdict = judge_claim(history, claim, Budget::default()).unwrap();
     verdict
         .violations
@@ -310,7 +310,7 @@ fn a_weaker_claim_that_holds_is_named() {
         "1..2 c1@n1 write 1\n3..4 c2@n2 read null\n5..6 c1@n1 final 1\n7..8 c1@n2 final 1",
     );
     let all = judge_all_claims(&history, Budget::default()).unwrap();
-    let names = |verdicts: Vec<&sibcheck_checkers::registers::Verdict>| {
+    let names = |verdicts: Vec<&sibcheck_checkers::registers::RegisterVerdict>| {
         verdicts
             .iter()
             .map(|verdict| verdict.claim)

@@ -312,7 +312,7 @@ pub fn import(
 pub fn import_verbatim(
     reader: impl BufRead,
     options: &Options,
-) -> Result<ImportedHistory<sibcheck_checkers::sequential::History>, ImportError> {
+) -> Result<ImportedHistory<sibcheck_checkers::sequential::SequentialHistory>, ImportError> {
     let mut paired = paired::PairedFile::new(true, &[]);
     paired.add_text(open(reader)?)?;
     Ok(pipeline::keep_verbatim(paired, options)?.into())

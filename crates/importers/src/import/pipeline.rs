@@ -5,7 +5,7 @@ use std::io::BufRead;
 use serde_json::Value as Json;
 use sibcheck_checkers::{
     collections::Model, format::AnyHistory, history::Tombstones, numbers::make_numbers_exact,
-    registers::history::History, sequential,
+    registers::history::RegisterHistory, sequential,
 };
 
 use super::{
@@ -158,7 +158,7 @@ impl PairedFile {
         &mut self,
         settings: &ImportSettings<'_>,
         remarks: &mut Vec<Remark>,
-    ) -> Result<History, ImportError> {
+    ) -> Result<RegisterHistory, ImportError> {
         let maps_replaced = self.mapped.outputs > 0 && self.extras.columns.has(Column::Replaced);
         let Self {
             operations,
@@ -212,7 +212,7 @@ impl PairedFile {
         is_bank: bool,
         settings: &ImportSettings<'_>,
         remarks: &mut Vec<Remark>,
-    ) -> sibcheck_checkers::transactions::History {
+    ) -> sibcheck_checkers::transactions::TransactionHistory {
         if is_bank {
             transactions::unquote_balances(&mut self.operations);
         } else {
@@ -367,7 +367,7 @@ pub(crate) fn interpret(
 pub(crate) fn keep_verbatim(
     mut paired: PairedFile,
     options: &Options,
-) -> Result<ParsedFile<sequential::History>, ImportError> {
+) -> Result<ParsedFile<sequential::SequentialHistory>, ImportError> {
     paired.layout.check_declared()?;
     if paired.operations.list.is_empty() {
         return Err(nothing(&mut paired.operations).into());

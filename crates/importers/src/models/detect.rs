@@ -5,7 +5,7 @@
 
 use std::{cell::LazyCell, ops::ControlFlow};
 
-use sibcheck_checkers::{raw_json::Raw, sequential::History};
+use sibcheck_checkers::{raw_json::Raw, sequential::SequentialHistory};
 
 use super::{
     BuiltIn, Options, Reader,
@@ -15,7 +15,7 @@ use crate::import::mapping::{event::Function, outcome::plain, roles::Role};
 
 impl BuiltIn {
     /// The model that the functions and fields of a history show, if any.
-    pub fn detect(history: &History, options: &Options) -> Option<Self> {
+    pub fn detect(history: &SequentialHistory, options: &Options) -> Option<Self> {
         let options = &Options {
             explains: true,
             ..options.clone()

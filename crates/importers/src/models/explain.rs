@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fmt::Display};
 use sibcheck_checkers::{
     history::Operation,
     raw_json::Raw,
-    sequential::{Exchange, History},
+    sequential::{Exchange, SequentialHistory},
     shown,
 };
 
@@ -38,7 +38,7 @@ fn is_added<'a>(name: &str, mut all: impl Iterator<Item = &'a str>) -> bool {
 
 /// The roles of the fields of a file that no built-in model has read, given the list of those that were not used.
 pub(crate) fn explain_fields(
-    history: &History,
+    history: &SequentialHistory,
     fields: &[FieldRole],
     unused: &[&str],
 ) -> Vec<Remark> {

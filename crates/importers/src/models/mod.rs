@@ -30,7 +30,7 @@ use sibcheck_checkers::{
     history::{Operation, Status},
     interned::NameTable,
     raw_json::Raw,
-    sequential::{Budget, Call, Exchange, History, Model, ModelError, check_calls},
+    sequential::{Budget, Call, Exchange, Model, ModelError, SequentialHistory, check_calls},
 };
 
 use crate::import::{
@@ -183,7 +183,7 @@ impl BuiltIn {
     /// When an event does not fit the model.
     pub fn check(
         self,
-        history: History,
+        history: SequentialHistory,
         budget: Budget,
         options: &Options,
     ) -> Result<ModelResult, ModelError> {
@@ -216,7 +216,7 @@ impl BuiltIn {
     fn run(
         self,
         mut model: impl Decode,
-        mut history: History,
+        mut history: SequentialHistory,
         budget: Budget,
         options: &Options,
     ) -> Result<ModelResult, ModelError> {
@@ -360,7 +360,7 @@ struct Reader<'o> {
 }
 
 impl<'o> Reader<'o> {
-    fn new(options: &'o Options, is_lock: bool, history: &History) -> Self {
+    fn new(options: &'o Options, is_lock: bool, history: &SequentialHistory) -> Self {
         Self {
             options,
             schema: Schema::new(options, is_lock, history),
@@ -373,7 +373,7 @@ impl<'o> Reader<'o> {
     /// Visits all operations, until one gives a result. One that has failed has no fields, unless they are to be explained.
     fn each<T>(
         &mut self,
-        history: &History,
+        history: &SequentialHistory,
         mut visit: impl FnMut(&Operation<Exchange>, &ModelEvent<'_>) -> ControlFlow<T>,
     ) -> Option<T> {
         // A lock may return a key of its own, by which it is released.

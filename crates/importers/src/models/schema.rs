@@ -8,7 +8,7 @@ use rustc_hash::FxBuildHasher;
 use sibcheck_checkers::{
     history::Operation,
     raw_json::Raw,
-    sequential::{Exchange, History},
+    sequential::{Exchange, SequentialHistory},
 };
 
 use super::{Convention, Options};
@@ -154,7 +154,11 @@ fn start_argument(operation: &Operation<Exchange>) -> Option<String> {
 }
 
 impl<'d> Schema<'d> {
-    pub(super) fn new(options: &'d Options, opens_values: bool, history: &History) -> Self {
+    pub(super) fn new(
+        options: &'d Options,
+        opens_values: bool,
+        history: &SequentialHistory,
+    ) -> Self {
         let mut numbering = Numbering::default();
         let mut first = history.operations.iter().take(MAX_NUMBERED);
         Self {

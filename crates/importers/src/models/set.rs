@@ -6,7 +6,7 @@ use sibcheck_checkers::{
     history::TimeNs,
     interned::NameTable,
     raw_json::Raw,
-    sequential::{Call, History, Model, Step},
+    sequential::{Call, Model, SequentialHistory, Step},
 };
 
 use super::{
@@ -68,7 +68,7 @@ pub(super) enum SetRequest {
 }
 
 impl Set {
-    pub(super) fn new(history: &History) -> Self {
+    pub(super) fn new(history: &SequentialHistory) -> Self {
         Self {
             responses: Responses::of(history),
             ..Self::default()

@@ -10,7 +10,7 @@ use compact_str::CompactString;
 use sibcheck_checkers::{
     ending::{Ending, Rejection},
     raw_json::Raw,
-    sequential::{Exchange, History},
+    sequential::{Exchange, SequentialHistory},
 };
 
 use super::{
@@ -72,7 +72,7 @@ fn result_field(response: Raw<'_>) -> Option<Raw<'_>> {
 }
 
 /// The functions that never have a field for their result, but sometimes a number or null in the place of their element.
-fn returning_as_value(history: &History) -> BTreeSet<CompactString> {
+fn returning_as_value(history: &SequentialHistory) -> BTreeSet<CompactString> {
     let mut answering = BTreeSet::new();
     let mut with_fields = BTreeSet::new();
     let exchanges = history.operations.iter().map(|operation| &operation.action);
@@ -102,7 +102,7 @@ pub(super) fn ignoring_size(event: &ModelEvent<'_>) -> Option<FieldRole> {
 }
 
 impl Responses {
-    pub(super) fn of(history: &History) -> Self {
+    pub(super) fn of(history: &SequentialHistory) -> Self {
         let mut all = BTreeMap::<_, ResponseSummary>::new();
         for name in returning_as_value(history) {
             all.entry(name).or_default().returns_as_value = true;

@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader};
 
 use sibcheck_checkers::{
     format::{AnyHistory, read_recorded},
-    sequential::History,
+    sequential::SequentialHistory,
 };
 
 use super::{Error, Input, Options};
@@ -143,7 +143,7 @@ pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<Fi
 pub(super) fn read_verbatim(
     input: &dyn Input,
     options: &Options<'_>,
-) -> Result<ParsedFile<History>, Error> {
+) -> Result<ParsedFile<SequentialHistory>, Error> {
     let mut paired = PairedFile::new(true, &options.roles());
     match add_all(&mut paired, input, options)? {
         Some(FileContent::Own(history)) => paired.add_text(&events_of(history)?[..])?,

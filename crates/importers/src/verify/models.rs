@@ -1,6 +1,6 @@
 //! Checks a history against a sequential model: a built-in one, or the user's own.
 
-use sibcheck_checkers::{Claim, history::Status, sequential::History};
+use sibcheck_checkers::{Claim, history::Status, sequential::SequentialHistory};
 
 use super::{Error, HistoryVerdicts, Input, Options, OwnModel, files, reading::Reading};
 use crate::{
@@ -13,7 +13,7 @@ use sibcheck_base::outside::Outside;
 pub(super) fn import(
     input: &dyn Input,
     options: &Options<'_>,
-) -> Result<ParsedFile<History>, Error> {
+) -> Result<ParsedFile<SequentialHistory>, Error> {
     let claim = options.claim().map_err(Error::Invalid)?;
     if claim.is_some_and(|claim| claim != Claim::Linearizable) {
         return Err(Error::invalid(
@@ -42,7 +42,7 @@ pub(super) fn check<'a>(
     input: &'a dyn Input,
     model: BuiltIn,
     options: Options<'a>,
-    mut file: ParsedFile<History>,
+    mut file: ParsedFile<SequentialHistory>,
 ) -> Result<Reading<'a>, Error> {
     refuse_options_of_objects(&options, Some(model))?;
     let mut of_model = options.model_options(&file.hints);

@@ -24,7 +24,7 @@ pub(super) fn check(options: &Options<'_>, history: AnyHistory) -> Result<Histor
 /// Checks transactions for the claimed isolation level, or for every level.
 fn isolation(
     options: &Options<'_>,
-    history: transactions::History,
+    history: transactions::TransactionHistory,
 ) -> Result<HistoryVerdicts, String> {
     if options.replica_monotonic {
         return Err(
@@ -85,7 +85,7 @@ fn siblings(options: &Options<'_>, history: History) -> Result<HistoryVerdicts, 
 /// Checks a history of registers.
 fn registers(
     options: &Options<'_>,
-    mut history: registers::History,
+    mut history: registers::RegisterHistory,
 ) -> Result<HistoryVerdicts, String> {
     if options.preloaded {
         import::objects::initial::preload(&mut history);
@@ -120,7 +120,10 @@ fn registers(
 }
 
 /// Checks a history of an object whose clients only ask and get an answer.
-fn calls(options: &Options<'_>, history: collections::History) -> Result<HistoryVerdicts, String> {
+fn calls(
+    options: &Options<'_>,
+    history: collections::CollectionHistory,
+) -> Result<HistoryVerdicts, String> {
     if options.strongest {
         return Ok(HistoryVerdicts::CollectionsByClaim {
             verdicts: collections::judge_all_claims(&history).map_err(contradicts)?,

@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     Claim, Judged,
     registers::Budget,
-    sequential::{Exchange, History},
+    sequential::{Exchange, SequentialHistory},
     transactions::Level,
 };
 
@@ -33,7 +33,7 @@ pub trait OwnModel {
     fn check(
         &self,
         file: &str,
-        history: History,
+        history: SequentialHistory,
         budget: Budget,
     ) -> Result<Judged<Exchange>, Error>;
 }

@@ -34,14 +34,14 @@ pub enum HistoryVerdicts {
     /// The verdicts on every claim, for a history of registers.
     ByClaim {
         /// The history.
-        history: Arc<registers::History>,
+        history: Arc<registers::RegisterHistory>,
         /// The verdicts.
         verdicts: ByClaim<registers::history::Action>,
     },
     /// The verdicts on every claim, for a history of another object.
     CollectionsByClaim {
         /// The history.
-        history: Arc<collections::History>,
+        history: Arc<collections::CollectionHistory>,
         /// The verdicts.
         verdicts: ByClaim<collections::Action>,
     },

@@ -7,8 +7,8 @@
 use serde_json::Value as Json;
 
 use sibcheck_checkers::registers::{
-    history::{Action, History, HistoryError, OpId, Operation, Status},
-    verdict::{Start, Violation},
+    history::{Action, HistoryError, OpId, RegisterHistory, RegisterOperation, Status},
+    verdict::{RegisterViolation, Start},
 };
 
 /// True when the operations of every key have a valid order.
@@ -16,7 +16,7 @@ use sibcheck_checkers::registers::{
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn linearizable(history: &History) -> Result<bool, HistoryError> {
+pub fn linearizable(history: &RegisterHistory) -> Result<bool, HistoryError> {
     history.validate()?;
     let mut keys = (0..).take(history.keys.len());
     Ok(keys.all(|key| {
@@ -31,15 +31,15 @@ pub fn linearizable(history: &History) -> Result<bool, HistoryError> {
 
 /// True when the evidence of a violation, taken by itself, has no valid order. Then the history has
 /// none either.
-pub fn proves(history: &History, violation: &Violation) -> bool {
+pub fn proves(history: &RegisterHistory, violation: &RegisterViolation) -> bool {
     evidence_fails(history, violation, &violation.evidence)
 }
 
 /// True when these operations, a part of the evidence of a violation, have no valid order by
 /// themselves.
 pub fn evidence_fails<'h>(
-    history: &'h History,
-    violation: &'h Violation,
+    history: &'h RegisterHistory,
+    violation: &'h RegisterViolation,
     operations: &[OpId],
 ) -> bool {
     let start = match violation.finding.start {
@@ -65,7 +65,7 @@ pub fn evidence_fails<'h>(
 type RegisterValue = Option<Json>;
 
 struct Orders<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     left: Vec<OpId>,
     optional: Vec<OpId>,
     start: Vec<RegisterValue>,
@@ -75,7 +75,7 @@ struct Orders<'h> {
 
 impl<'h> Orders<'h> {
     fn new(
-        history: &'h History,
+        history: &'h RegisterHistory,
         operations: &[OpId],
         optional: &[OpId],
         start: Vec<RegisterValue>,
@@ -103,7 +103,7 @@ impl<'h> Orders<'h> {
             .any(|held| self.completes(&mut self.left.clone(), held))
     }
 
-    fn operation(&self, op: OpId) -> &'h Operation {
+    fn operation(&self, op: OpId) -> &'h RegisterOperation {
         &self.history.operations[op.at()]
     }
 

@@ -10,7 +10,9 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     Claim,
     history::Header,
-    registers::history::{Action, History, Name, OpId, Operation, Status, Tables, Time, ValueId},
+    registers::history::{
+        Action, Name, OpId, RegisterHistory, RegisterOperation, Status, Tables, Time, ValueId,
+    },
 };
 
 use crate::number;
@@ -40,7 +42,7 @@ const STEP_NS: Time = 1_000;
 /// The history is linearizable unless `broken` is set; then it certainly is not. In that case one
 /// read returns a value that had been replaced. If values repeat, or no read is suitable for that,
 /// it returns one that was never written.
-pub fn generate(shape: &Shape, below: &mut impl FnMut(u64) -> u64) -> History {
+pub fn generate(shape: &Shape, below: &mut impl FnMut(u64) -> u64) -> RegisterHistory {
     let mut store = RegisterGenerator::new(shape);
     while store.invoked < shape.operations || store.open > 0 {
         let client = index(below(u64::from(shape.clients.max(1))));
@@ -67,7 +69,7 @@ enum Turn {
 
 struct RegisterGenerator<'s> {
     shape: &'s Shape,
-    history: History,
+    history: RegisterHistory,
     held: Vec<ValueId>,
     /// For each client its present name and its progress.
     turns: Vec<(u32, Turn)>,
@@ -87,7 +89,7 @@ impl<'s> RegisterGenerator<'s> {
         values.extend((1..=shape.values).map(Json::from));
         Self {
             shape,
-            history: History {
+            history: RegisterHistory {
                 header: Header {
                     origin: "generated".to_owned(),
                     claim: Some(Claim::Linearizable),
@@ -168,7 +170,7 @@ impl<'s> RegisterGenerator<'s> {
             }
         }
         let op = OpId(number(self.history.operations.len()));
-        self.history.operations.push(Operation {
+        self.history.operations.push(RegisterOperation {
             client,
             node: 0,
             key,
@@ -212,7 +214,7 @@ fn name(letter: char, number: u32) -> Name {
 
 /// Makes one read in the second half return a value that had been replaced before the read was
 /// invoked.
-fn plant(history: &mut History, shape: &Shape) {
+fn plant(history: &mut RegisterHistory, shape: &Shape) {
     // For each key a value, and the time by which its successor had certainly replaced it.
     let mut replaced: Vec<Option<(ValueId, Time)>> = vec![None; history.keys.len()];
     let mut last: Vec<Option<(ValueId, Time)>> = vec![None; history.keys.len()];
@@ -248,7 +250,7 @@ fn plant(history: &mut History, shape: &Shape) {
     }
     let never = number(history.tables.values.len());
     history.tables.values.push(Json::from("never written"));
-    let reads = |operation: &&mut Operation| {
+    let reads = |operation: &&mut RegisterOperation| {
         operation.status == Status::Ok && matches!(operation.action, Action::Read(_))
     };
     if let Some(read) = history.operations.iter_mut().rev().find(reads) {
@@ -261,7 +263,7 @@ fn plant(history: &mut History, shape: &Shape) {
         .map(|op| op.completed.unwrap_or(op.invoked))
         .max();
     let end = end.unwrap_or(0);
-    history.operations.push(Operation {
+    history.operations.push(RegisterOperation {
         client: 0,
         node: 0,
         key: 0,

@@ -4,11 +4,11 @@
 
 use sibcheck_checkers::{
     Invariant,
-    registers::history::{Action, History, OpId, Operation, Status, Time, ValueId},
+    registers::history::{Action, OpId, RegisterHistory, RegisterOperation, Status, Time, ValueId},
 };
 
 /// Whether an invariant is violated on any key.
-pub fn violates(history: &History, invariant: Invariant) -> bool {
+pub fn violates(history: &RegisterHistory, invariant: Invariant) -> bool {
     let keys = (0..).take(history.keys.len());
     let mut keys = keys.map(|key| Naive { history, key });
     keys.any(|key| key.violates(invariant))
@@ -18,7 +18,7 @@ pub fn violates(history: &History, invariant: Invariant) -> bool {
 type WriteOrInitial = Option<OpId>;
 
 struct Naive<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     key: u32,
 }
 
@@ -49,7 +49,7 @@ impl<'h> Naive<'h> {
         }
     }
 
-    fn op(&self, op: OpId) -> &'h Operation {
+    fn op(&self, op: OpId) -> &'h RegisterOperation {
         &self.history.operations[op.at()]
     }
 

@@ -12,7 +12,7 @@ pub use list_append::write_list_append;
 
 use sibcheck_checkers::{
     history::{Operation, Status},
-    transactions::{Builder, History, Level, Verdict, check},
+    transactions::{Builder, Level, TransactionHistory, TransactionVerdict, check},
     verdict::Reason,
 };
 
@@ -63,7 +63,7 @@ impl Case {
     /// # Errors
     ///
     /// When a verdict is undecided, or differs from the definition.
-    pub fn compare(&self) -> Result<Vec<Verdict>, String> {
+    pub fn compare(&self) -> Result<Vec<TransactionVerdict>, String> {
         let history = self.history();
         let compare = |&level: &Level| {
             let verdict = check(&history, level, u64::MAX).map_err(|error| error.to_string())?;
@@ -82,7 +82,7 @@ impl Case {
     }
 
     /// The history as the checker takes it.
-    pub fn history(&self) -> History {
+    pub fn history(&self) -> TransactionHistory {
         let mut builder = Builder::default();
         let mut operations = Vec::new();
         for transaction in &self.transactions {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers::{AnyJudged, history::Action, verdict::Finding};
+use sibcheck_checkers::{AnyJudged, history::Action, verdict::SiblingFinding};
 
 use super::steps::Steps;
 
@@ -47,7 +47,7 @@ pub(super) fn of(checked: &dyn AnyJudged, violation: usize, steps: &Steps) -> Ve
     }
     // The steps of such a circle are in the order of real time, and each value had to be there before the next.
     if let Some(checked) = checked.of::<Action>()
-        && let Finding::RegisterCircle { steps: pairs } =
+        && let SiblingFinding::RegisterCircle { steps: pairs } =
             &checked.verdict.violations[violation].finding
     {
         for [from, to] in pairs {

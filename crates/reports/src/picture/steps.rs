@@ -8,7 +8,7 @@ use sibcheck_checkers::{
     explanation::What,
     history::{Action, Clock, OpId, Party, TimeNs},
     shown,
-    verdict::{Difference, Finding},
+    verdict::{Difference, SiblingFinding},
 };
 
 use super::{Bar, Scope};
@@ -107,7 +107,7 @@ fn differing(checked: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
     let siblings = checked.of::<Action>();
     let finding = siblings.map(|siblings| &siblings.verdict.violations[violation].finding);
     match finding {
-        Some(Finding::Diverged {
+        Some(SiblingFinding::Diverged {
             difference: Difference::Siblings { only },
             ..
         }) => only.concat().into_iter().take(MAX_DIFFERING).collect(),

@@ -40,7 +40,7 @@ use crate::{
         },
         provenance::OpRecord,
     },
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 use pasts::Pasts;
 
@@ -277,7 +277,7 @@ fn report(view: &KeyView<'_>, before: &HappensBefore, read: &ReadView<'_>, found
         let missing_write = MissingWrite::of(view, read, write).with(with_answers(view, &chain));
         let read = read.id;
         let ignored = missing_write.ignored;
-        let finding = Finding::CauseMissed {
+        let finding = SiblingFinding::CauseMissed {
             read,
             chain,
             ignored,
@@ -292,10 +292,10 @@ fn cycle(
     before: &HappensBefore,
     read: OpId,
     write: OpId,
-) -> Option<(Vec<OpId>, Finding)> {
+) -> Option<(Vec<OpId>, SiblingFinding)> {
     let chain = before.chain(view.provenance(), |op| op == read, write)?;
     let evidence = with_answers(view, &chain);
-    Some((evidence, Finding::CausalCycle { read, chain }))
+    Some((evidence, SiblingFinding::CausalCycle { read, chain }))
 }
 
 /// A chain of operations, together with the writes that they returned.

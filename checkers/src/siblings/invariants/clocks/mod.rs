@@ -54,7 +54,7 @@ use crate::{
         write_set::{BITS, WriteSet, ones},
     },
     sorting::Order,
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 use above_past::AbovePast;
 
@@ -77,7 +77,7 @@ pub(super) fn soundness(input: &CheckInput<'_, '_>, found: &mut Findings) {
                         evidence.extend(clocks.known(upper).map(|known| known.reported_by));
                     }
                     evidence.push(source);
-                    let finding = Finding::ClockNotAbove {
+                    let finding = SiblingFinding::ClockNotAbove {
                         lower: view.writes[lower].id,
                         through: source,
                         upper: write.id,
@@ -148,7 +148,7 @@ pub(super) fn precision(input: &CheckInput<'_, '_>, found: &mut Findings) {
     }
     let Some((upper, lower)) = first else { return };
     found.violated(|| {
-        let finding = Finding::FalseDominance {
+        let finding = SiblingFinding::FalseDominance {
             lower: view.writes[lower].id,
             upper: view.writes[upper].id,
         };
@@ -286,7 +286,12 @@ pub(super) fn advance(input: &CheckInput<'_, '_>, found: &mut Findings) {
         };
         found.tested();
         if !advances {
-            found.violated(|| (vec![write.id], Finding::NotAdvanced { write: write.id }));
+            found.violated(|| {
+                (
+                    vec![write.id],
+                    SiblingFinding::NotAdvanced { write: write.id },
+                )
+            });
         }
     }
 }
@@ -322,7 +327,7 @@ pub(super) fn identity(input: &CheckInput<'_, '_>, found: &mut Findings) {
             let writes = [first, second].map(|write| view.writes[write].id);
             found.violated(|| {
                 let evidence = with_reports(input, [first, second], None);
-                (evidence, Finding::SharedVersion { writes })
+                (evidence, SiblingFinding::SharedVersion { writes })
             });
         }
     }
@@ -341,7 +346,7 @@ pub(super) fn identity(input: &CheckInput<'_, '_>, found: &mut Findings) {
                     let write = view.writes[write].id;
                     let known_from = known.reported_by;
                     let read = read.id;
-                    let finding = Finding::VersionChanged {
+                    let finding = SiblingFinding::VersionChanged {
                         write,
                         known_from,
                         read,
@@ -364,7 +369,7 @@ pub(super) fn answer_antichain(input: &CheckInput<'_, '_>, found: &mut Findings)
         for siblings in ordered {
             found.violated(|| {
                 let read = read.id;
-                (vec![read], Finding::OrderedAnswer { read, siblings })
+                (vec![read], SiblingFinding::OrderedAnswer { read, siblings })
             });
         }
     }

@@ -12,7 +12,7 @@ use super::{OrderedRead, add_order_witnesses, disproof, ignored};
 use crate::{
     history::OpId,
     siblings::{causality::KeyView, write_set::WriteSet},
-    verdict::Finding,
+    verdict::SiblingFinding,
 };
 
 /// The largest number of operations for which a graph is built.
@@ -23,7 +23,7 @@ pub(super) enum GraphResult {
     /// All operations can be put into one order.
     Acyclic,
     /// They cannot: a shortest proof.
-    Cycle(Vec<OpId>, Finding),
+    Cycle(Vec<OpId>, SiblingFinding),
     /// Undecided: the graph is too large.
     Unknown,
 }
@@ -155,18 +155,18 @@ impl Graph<'_, '_> {
         });
         let others: Vec<_> = (at + 2..at + cycle.len()).map(next).collect();
         let finding = match others[..] {
-            [] => Finding::WriteMissed {
+            [] => SiblingFinding::WriteMissed {
                 read,
                 write,
                 ignored: refuted,
             },
-            [earlier] if self.read(earlier).is_some() => Finding::ReadWentBack {
+            [earlier] if self.read(earlier).is_some() => SiblingFinding::ReadWentBack {
                 earlier: self.id(earlier),
                 read,
                 write,
                 ignored: refuted,
             },
-            [saw] => Finding::WritesReordered {
+            [saw] => SiblingFinding::WritesReordered {
                 read,
                 missed: write,
                 saw: self.id(saw),
@@ -174,7 +174,7 @@ impl Graph<'_, '_> {
             },
             [.., last] => {
                 let other = others.iter().find(|node| self.read(**node).is_some());
-                Finding::ReadsCross {
+                SiblingFinding::ReadsCross {
                     reads: [read, self.id(*other.unwrap_or(&last))],
                     writes: [self.id(last), write],
                 }

@@ -63,7 +63,7 @@ use crate::{
         ranks::{Ranks, conflicts},
         write_set::WriteSet,
     },
-    verdict::{Finding, Reason},
+    verdict::{Reason, SiblingFinding},
 };
 
 pub(super) fn linearizability(input: &CheckInput<'_, '_>, found: &mut Findings) {
@@ -185,7 +185,7 @@ fn report_crossing(
         add_order_witnesses(view, &mut evidence);
         (
             evidence,
-            Finding::ReadsCross {
+            SiblingFinding::ReadsCross {
                 reads: [smaller.id, larger.id],
                 writes,
             },
@@ -268,7 +268,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                     evidence.extend(view.ids(&earlier.returned).chain(view.ids(&read.returned)));
                     evidence.extend(disproof(view, read, write));
                     add_order_witnesses(view, &mut evidence);
-                    let finding = Finding::ReadWentBack {
+                    let finding = SiblingFinding::ReadWentBack {
                         earlier: earlier.id,
                         read: read.id,
                         write: view.writes[write].id,
@@ -298,7 +298,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
                         refuted = ignored(view, read, missed);
                     }
                     add_order_witnesses(view, &mut evidence);
-                    let finding = Finding::WritesReordered {
+                    let finding = SiblingFinding::WritesReordered {
                         read: read.id,
                         missed: missed.id,
                         saw,
@@ -329,7 +329,7 @@ fn missed_write(
             refuted = ignored(view, read, write);
         }
         add_order_witnesses(view, &mut evidence);
-        let finding = Finding::WriteMissed {
+        let finding = SiblingFinding::WriteMissed {
             read: read.id,
             write: write.id,
             ignored: refuted,

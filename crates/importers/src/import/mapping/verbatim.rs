@@ -7,7 +7,7 @@ use sibcheck_checkers::{
     history::{Clock, Header, Operation, Status},
     interned::NameTable,
     raw_json::{Raw, push_string},
-    sequential::{Exchange, History},
+    sequential::{Exchange, SequentialHistory},
 };
 
 use super::{
@@ -273,7 +273,7 @@ fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<EventKi
 }
 
 /// The history. If values are pairs, each key is a partition.
-pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History {
+pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> SequentialHistory {
     let push = |(keys, list): &mut (NameTable, Vec<Operation<Exchange>>),
                 all: &Operations,
                 recorded: &pairing::RecordedOperation|
@@ -338,7 +338,7 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
         Ok(())
     };
     let (keys, list) = operations.interpret(Default::default, push);
-    History {
+    SequentialHistory {
         clients: operations.clients.names.clone(),
         keys: keys.names,
         operations: list,
@@ -346,6 +346,6 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
             clock: Clock::Positions,
             ..Header::default()
         },
-        ..History::default()
+        ..SequentialHistory::default()
     }
 }

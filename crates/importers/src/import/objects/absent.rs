@@ -5,7 +5,7 @@
 use serde_json::Value as Json;
 use sibcheck_checkers::{
     raw_json::Raw,
-    registers::history::{Action, History, ValueId},
+    registers::history::{Action, RegisterHistory, ValueId},
 };
 
 use crate::import::{FieldRole, OtherRoles};
@@ -42,14 +42,14 @@ impl OtherRoles {
 }
 
 /// A text that may stand for no value.
-pub(crate) fn possible_absent(history: &History) -> Option<&Json> {
+pub(crate) fn possible_absent(history: &RegisterHistory) -> Option<&Json> {
     let mut values = history.tables.values.iter();
     let zeros = values.find(|value| value.as_str().is_some_and(is_zeros));
     zeros.or_else(|| empty_beside_deletes(history))
 }
 
 /// An empty text that is read in a history with deletes.
-fn empty_beside_deletes(history: &History) -> Option<&Json> {
+fn empty_beside_deletes(history: &RegisterHistory) -> Option<&Json> {
     let actions = || history.operations.iter().map(|operation| operation.action);
     let mut deletes = actions()
         .filter(|action| matches!(action, Action::Write(id) if history.value(*id).is_null()));
@@ -62,7 +62,7 @@ fn empty_beside_deletes(history: &History) -> Option<&Json> {
 }
 
 /// Makes a value of an imported history the same as null.
-pub(crate) fn make_absent(history: &mut History, absent: &Json) {
+pub(crate) fn make_absent(history: &mut RegisterHistory, absent: &Json) {
     let is_empty = absent.as_str() == Some("");
     let id_of = |wanted: &Json| {
         let mut values = (0..).zip(&history.tables.values);

@@ -1,7 +1,7 @@
 //! The operations of a history of sets, counters, queues, ids, echoes or logs while it is built.
 
 use sibcheck_checkers::{
-    collections::{Action, Call, Operation},
+    collections::{Action, Call, CollectionOperation},
     history::{Data, NAMELESS, Status},
     interned::Interned,
     raw_json::Raw,
@@ -13,7 +13,7 @@ use crate::import::pairing::{self, Operations};
 #[derive(Default)]
 pub(crate) struct Calls {
     pub(crate) names: Interned,
-    pub(crate) operations: Vec<Operation>,
+    pub(crate) operations: Vec<CollectionOperation>,
 }
 
 impl Calls {
@@ -24,7 +24,7 @@ impl Calls {
         recorded: &pairing::RecordedOperation,
         call: Call,
         argument: Data,
-    ) -> &mut Operation {
+    ) -> &mut CollectionOperation {
         let action = Action {
             call,
             request: argument,

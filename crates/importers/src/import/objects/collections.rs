@@ -14,7 +14,7 @@
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    collections::{Call, History, Model, Tables},
+    collections::{Call, CollectionHistory, Model, Tables},
     ending::{Ending, Rejection},
     history::{Clock, Data, Header, Status},
     raw_json::Raw,
@@ -137,7 +137,7 @@ pub(crate) fn interpret(
     model: Model,
     settings: &ImportSettings<'_>,
     remarks: &mut Vec<Remark>,
-) -> Result<History, LineError> {
+) -> Result<CollectionHistory, LineError> {
     let has_keys = model.is_keyed();
     let are_pairs = has_keys && are_pairs(operations, settings);
     if has_keys {
@@ -179,7 +179,7 @@ pub(crate) fn interpret(
     let lacks_nodes = !has_nodes && !matches!(model, Model::UniqueIds | Model::Echo);
     remarks.extend(are_pairs.then(Remark::keyed));
     remarks.extend(lacks_nodes.then(Remark::no_nodes));
-    Ok(History {
+    Ok(CollectionHistory {
         header: Header {
             origin: settings.origin.to_owned(),
             clock: Clock::Positions,

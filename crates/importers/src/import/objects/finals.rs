@@ -1,13 +1,13 @@
 //! Marks the requests that show what is there in the end, in histories of which the recorder has marked none.
 
 use sibcheck_checkers::{
-    collections::{Call, Operation},
+    collections::{Call, CollectionOperation},
     history::{Status, TimeNs},
 };
 
 /// When the last request had ended that puts something into each object, by key. One without a response counts from its
 /// invocation.
-pub(crate) fn settled(operations: &[Operation]) -> Vec<TimeNs> {
+pub(crate) fn settled(operations: &[CollectionOperation]) -> Vec<TimeNs> {
     let keys = operations.iter().map(|each| each.key as usize + 1);
     let mut settled = vec![0; keys.max().unwrap_or(1)];
     let puts = operations
@@ -21,7 +21,7 @@ pub(crate) fn settled(operations: &[Operation]) -> Vec<TimeNs> {
 }
 
 /// Marks what shows that a queue was empty in the end: requests that found nothing after all had been put in.
-pub(crate) fn mark_empty(operations: &mut [Operation]) {
+pub(crate) fn mark_empty(operations: &mut [CollectionOperation]) {
     let settled = settled(operations);
     for each in operations {
         let is_empty = each.status == Status::Ok && each.action.response.is_null();
@@ -32,7 +32,7 @@ pub(crate) fn mark_empty(operations: &mut [Operation]) {
 
 /// Marks the last round of reads of each key as final: the read that was invoked last, and those that were in progress
 /// with it, as far as they began after all writes. If none of them was answered, no earlier read takes their place.
-pub(crate) fn mark_last_reads(operations: &mut [Operation]) {
+pub(crate) fn mark_last_reads(operations: &mut [CollectionOperation]) {
     let settled = settled(operations);
     // When the round began, by key.
     let mut rounds = vec![None; settled.len()];

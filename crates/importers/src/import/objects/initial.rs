@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers::registers::history::{
-    Action, History, Interner, Operation, Status, Time, ValueId,
+    Action, Interner, RegisterHistory, RegisterOperation, Status, Time, ValueId,
 };
 
 use crate::import::Remark;
@@ -24,7 +24,7 @@ const fn written(action: Action) -> Option<ValueId> {
 
 /// The operations that may have seen what their register held at first, since no write of it had completed when they
 /// began, each with the value that it found.
-fn early_observations(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
+fn early_observations(operations: &[RegisterOperation]) -> Vec<(&RegisterOperation, ValueId)> {
     let keys = operations.iter().map(|each| each.key as usize + 1);
     let mut replaced = vec![Time::MAX; keys.max().unwrap_or(0)];
     let mut early = Vec::new();
@@ -49,10 +49,10 @@ fn early_observations(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
 }
 
 /// The early observations that ended before any write of their value began, even one that failed.
-fn unwritten(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
+fn unwritten(operations: &[RegisterOperation]) -> Vec<(&RegisterOperation, ValueId)> {
     let (mut early, place) = (
         early_observations(operations),
-        |operation: &Operation, value| (operation.key, value),
+        |operation: &RegisterOperation, value| (operation.key, value),
     );
     let mut first_writes: BTreeMap<_, _> = early
         .iter()
@@ -76,7 +76,7 @@ fn unwritten(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
 }
 
 /// The initial value of all registers, if only one empty value or 0 was found before any write of it.
-pub(crate) fn infer(operations: &[Operation], names: &Interner) -> Option<ValueId> {
+pub(crate) fn infer(operations: &[RegisterOperation], names: &Interner) -> Option<ValueId> {
     let mut found: BTreeSet<ValueId> = unwritten(operations)
         .iter()
         .map(|(_, value)| *value)
@@ -89,7 +89,7 @@ pub(crate) fn infer(operations: &[Operation], names: &Interner) -> Option<ValueI
 }
 
 /// Other values that the registers may have held at first. There are none if one was found empty.
-fn candidates(history: &History) -> Vec<ValueId> {
+fn candidates(history: &RegisterHistory) -> Vec<ValueId> {
     let found: BTreeSet<ValueId> = early_observations(&history.operations)
         .iter()
         .map(|(_, value)| *value)
@@ -107,7 +107,7 @@ fn candidates(history: &History) -> Vec<ValueId> {
 }
 
 /// The remark with the assumed initial value and the other possible ones, if there are any.
-pub(crate) fn remark(history: &History) -> Option<Remark> {
+pub(crate) fn remark(history: &RegisterHistory) -> Option<Remark> {
     let values = [history.tables.initial]
         .into_iter()
         .chain(candidates(history));
@@ -118,14 +118,14 @@ pub(crate) fn remark(history: &History) -> Option<Remark> {
 }
 
 /// Gives each register of an imported history the first value that was found in it before any write of that value.
-pub(crate) fn preload(history: &mut History) {
+pub(crate) fn preload(history: &mut RegisterHistory) {
     let found = unwritten(&history.operations).into_iter().rev();
     let found: BTreeMap<_, _> = found
         .map(|(operation, value)| (operation.key, value))
         .collect();
     let client = sibcheck_checkers::index::number(history.clients.len());
     history.clients.push("initially".into());
-    let write = |(key, value)| Operation {
+    let write = |(key, value)| RegisterOperation {
         client,
         node: 0,
         key,

@@ -15,7 +15,7 @@ use std::fmt::Write as _;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers::{
-    collections::{Call, Operation},
+    collections::{Call, CollectionOperation},
     history::{Data, Status, TimeNs},
     interned::NameTable,
     raw_json::{Raw, push_string},
@@ -232,7 +232,7 @@ impl Consumers {
     ///
     /// A consumer that began at the start or after all sends, and whose last polls return nothing, has found the end of its
     /// logs.
-    pub(crate) fn mark_final_polls(self, operations: &mut [Operation]) -> Option<Remark> {
+    pub(crate) fn mark_final_polls(self, operations: &mut [CollectionOperation]) -> Option<Remark> {
         let settled = finals::settled(operations)[0];
         for poll in &self.earlier_polls {
             operations[*poll].action.last = operations[*poll].invoked > settled;

@@ -11,7 +11,9 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     ending::{Ending, Rejection},
     raw_json::Raw,
-    registers::history::{Action, Clock, History, Interner, Operation, Status, Time, ValueId},
+    registers::history::{
+        Action, Clock, Interner, RegisterHistory, RegisterOperation, Status, Time, ValueId,
+    },
     shown,
 };
 
@@ -36,7 +38,7 @@ struct Registers {
     exact: bool,
     names: Interner,
     null: Option<ValueId>,
-    operations: Vec<Operation>,
+    operations: Vec<RegisterOperation>,
     spellings: Spellings,
     /// The number of each key that has a field of its own, by its label.
     labelled: Vec<Option<u32>>,
@@ -66,7 +68,7 @@ pub(crate) fn interpret(
     are_pairs: bool,
     settings: &ImportSettings<'_>,
     remarks: &mut Vec<Remark>,
-) -> Result<History, ImportError> {
+) -> Result<RegisterHistory, ImportError> {
     let new = || Registers {
         are_pairs,
         is_chosen: settings.options.keyed.is_some(),
@@ -339,7 +341,7 @@ impl Registers {
     /// register held is an answer.
     fn complete(
         &mut self,
-        operation: &mut Operation,
+        operation: &mut RegisterOperation,
         recorded: &pairing::RecordedOperation,
         response: Option<Raw<'_>>,
     ) -> Result<(), BadEvent> {

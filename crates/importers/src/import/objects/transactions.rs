@@ -6,7 +6,7 @@ use sibcheck_checkers::{
     history::{self, Name, Status},
     index::number,
     raw_json::Raw,
-    transactions::{Builder, History, Transaction},
+    transactions::{Builder, Transaction, TransactionHistory},
 };
 use smallvec::SmallVec;
 
@@ -204,7 +204,7 @@ pub(crate) fn interpret(
     all: &mut Operations,
     is_bank: bool,
     settings: &ImportSettings<'_>,
-) -> History {
+) -> TransactionHistory {
     let add = if is_bank {
         Interpreter::add_to_bank
     } else {

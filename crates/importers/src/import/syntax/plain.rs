@@ -27,7 +27,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     history::{Name, Tombstones},
     numbers::has_whole_floats,
-    registers::history::{Action, History, OpId, Status, Time},
+    registers::history::{Action, OpId, RegisterHistory, Status, Time},
 };
 
 use sibcheck_base::outside::{self, Outside};
@@ -96,7 +96,7 @@ pub(crate) fn header(object: &str) -> Option<Result<HeaderLine, String>> {
 /// # Errors
 ///
 /// When the writer fails, or the history contradicts itself.
-pub fn write_registers(history: &History, mut writer: impl Write) -> io::Result<()> {
+pub fn write_registers(history: &RegisterHistory, mut writer: impl Write) -> io::Result<()> {
     history
         .validate()
         .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error.to_string()))?;
@@ -127,7 +127,7 @@ pub fn write_registers(history: &History, mut writer: impl Write) -> io::Result<
 }
 
 /// The time of each invocation (`false`) and completion (`true`), sorted.
-fn events(history: &History) -> Vec<(Time, bool, OpId)> {
+fn events(history: &RegisterHistory) -> Vec<(Time, bool, OpId)> {
     let mut events = Vec::with_capacity(2 * history.operations.len());
     for (op, operation) in history.numbered() {
         events.push((operation.invoked, false, op));
@@ -142,7 +142,7 @@ fn events(history: &History) -> Vec<(Time, bool, OpId)> {
 
 /// The client names under which operations are written.
 struct EventNames<'h> {
-    history: &'h History,
+    history: &'h RegisterHistory,
     /// For each client the names that it uses, its own first, each with the last operation invoked
     /// under it.
     of_client: Vec<Vec<(Name, Option<OpId>)>>,
@@ -150,7 +150,7 @@ struct EventNames<'h> {
 }
 
 impl<'h> EventNames<'h> {
-    fn of(history: &'h History) -> Self {
+    fn of(history: &'h RegisterHistory) -> Self {
         Self {
             history,
             of_client: vec![Vec::new(); history.clients.len()],
@@ -209,7 +209,7 @@ struct OutputLine<'h> {
     swapped: Option<bool>,
 }
 
-fn invocation(history: &History, op: OpId, client: Name) -> OutputLine<'_> {
+fn invocation(history: &RegisterHistory, op: OpId, client: Name) -> OutputLine<'_> {
     let operation = &history.operations[op.at()];
     let value = |id| Some(history.value(id));
     let (f, expected, value) = match operation.action {
@@ -229,7 +229,7 @@ fn invocation(history: &History, op: OpId, client: Name) -> OutputLine<'_> {
     }
 }
 
-fn completion(history: &History, op: OpId, client: Name) -> OutputLine<'_> {
+fn completion(history: &RegisterHistory, op: OpId, client: Name) -> OutputLine<'_> {
     let operation = &history.operations[op.at()];
     let ok = operation.status == Status::Ok;
     let (value, swapped) = match operation.action {

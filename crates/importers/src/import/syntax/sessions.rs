@@ -12,7 +12,7 @@ use sibcheck_checkers::{
     history::{Operation, Status},
     interned::NameTable,
     pieces::Pieces,
-    transactions::{Builder, History, Transaction},
+    transactions::{Builder, Transaction, TransactionHistory},
 };
 
 use crate::import::{ImportError, LineError, mapping::event::not_utf8};
@@ -101,7 +101,11 @@ impl Syntax {
     }
 
     /// Reads a whole file. A part of one would have reads without their writers, so any error refuses it.
-    pub(crate) fn read(self, reader: impl BufRead, origin: &str) -> Result<History, ImportError> {
+    pub(crate) fn read(
+        self,
+        reader: impl BufRead,
+        origin: &str,
+    ) -> Result<TransactionHistory, ImportError> {
         let (add, remedy): (fn(&mut Sessions, &str) -> Option<()>, _) = match self {
             Self::Plume => (
                 Sessions::add_plume,
@@ -255,7 +259,7 @@ impl Sessions {
         self.operations.retain(|_| is_joined.next() == Some(false));
     }
 
-    fn finish(mut self, origin: &str) -> History {
+    fn finish(mut self, origin: &str) -> TransactionHistory {
         self.end(Status::Ok);
         let names: Vec<String> = if self.names.names.is_empty() {
             (1..=self.session + 1)

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant,
-    collections::{Action, Call, History, Model, Tables, judge},
+    collections::{Action, Call, CollectionHistory, Model, Tables, judge},
     history::{self, Data, Header, OpId, Status},
     transactions::{self, Level},
 };
@@ -177,8 +177,8 @@ impl workloads::Clients<Collections> for Clients {
         self.request(call, last, &call.op.0.into(), true)
     }
 
-    fn misses_writes(&mut self, history: &History) -> bool {
-        let history = History {
+    fn misses_writes(&mut self, history: &CollectionHistory) -> bool {
+        let history = CollectionHistory {
             tables: self.tables(),
             ..history.clone()
         };
@@ -192,7 +192,7 @@ impl workloads::Clients<Collections> for Clients {
             .any(|invariant| lagging.contains(invariant))
     }
 
-    fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
+    fn safety_violations(&mut self, history: &CollectionHistory) -> Vec<Invariant> {
         let mut history = history.clone();
         history.tables = self.tables();
         self.demote_final_reads(&mut history.operations);
@@ -309,7 +309,7 @@ impl workloads::Clients<Collections> for Clients {
 impl workloads::ReplicaObserver<Collections> for Clients {}
 
 /// The invariants of the weakest claim that a history violates.
-fn violated(history: &History) -> Vec<Invariant> {
+fn violated(history: &CollectionHistory) -> Vec<Invariant> {
     if history.tables.model != Model::Transactions {
         let violations = judge(history, Claim::Eventual.into())
             .into_iter()

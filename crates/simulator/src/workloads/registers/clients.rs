@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     numbers::make_numbers_exact,
     registers::{
         Budget,
-        history::{Action, History, Interner, Tables, Time, ValueId},
+        history::{Action, Interner, RegisterHistory, Tables, Time, ValueId},
         judge_claim,
     },
 };
@@ -118,7 +118,7 @@ impl workloads::Clients<Registers> for Clients {
         self.final_reads.clear();
     }
 
-    fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
+    fn safety_violations(&mut self, history: &RegisterHistory) -> Vec<Invariant> {
         /// The run goes on meanwhile, so the search has to be short.
         const MAX_STEPS: u64 = 200_000;
         let mut history = history.clone();
