@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::history::{Fault, FaultKind};
+use crate::history::{FaultKind, FaultRecord};
 
 /// A kind of finding. Several objects and invariants may share one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ enum Precondition {
 
 impl Precondition {
     /// Whether a fault has had this effect.
-    fn is_given_by(self, fault: &Fault) -> bool {
+    fn is_given_by(self, fault: &FaultRecord) -> bool {
         use FaultKind::{Crash, Duplicate, Loss, Partition, PowerLoss, ServiceLoss, Stop};
         match self {
             Self::Restart => fault.may_have_forgotten(),
@@ -73,7 +73,7 @@ impl FindingKind {
 
 impl Explanation {
     /// Names the causes for which these faults are evidence.
-    pub(crate) fn name_causes(&mut self, faults: &[Fault]) {
+    pub(crate) fn name_causes(&mut self, faults: &[FaultRecord]) {
         let is_given =
             |evidence: &Precondition| faults.iter().any(|fault| evidence.is_given_by(fault));
         let causes = self

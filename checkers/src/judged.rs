@@ -14,7 +14,7 @@ use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
     explanation::{Explanation, Moment, Timeline, last_moments, told_operations},
-    history::{self, Action, Fault, Header, History, Name, OpId, Status, TimeNs},
+    history::{self, Action, FaultRecord, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
     verdict::{Invariant, Outcome, Reason, Step, Unknown, Verdict, Violation},
@@ -189,7 +189,7 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn keys(&self) -> &[Name];
 
     /// The faults during the run.
-    fn faults(&self) -> &[Fault];
+    fn faults(&self) -> &[FaultRecord];
 
     /// The number of operations.
     fn operations(&self) -> usize;
@@ -387,7 +387,7 @@ impl<A: Object> AnyJudged for Judged<A> {
         &self.history.keys
     }
 
-    fn faults(&self) -> &[Fault] {
+    fn faults(&self) -> &[FaultRecord] {
         &self.history.faults
     }
 

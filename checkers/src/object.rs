@@ -28,7 +28,7 @@ pub type Numbers<'n> = &'n dyn Fn(OpId) -> Option<usize>;
 /// A kind of replicated data, identified by the type of its actions.
 pub trait Object: Judgeable {
     /// Why a history cannot be judged.
-    type Fault: Error + Send + Sync + 'static;
+    type Error: Error + Send + Sync + 'static;
 
     /// The name in files and reports.
     const NAME: &'static str;
@@ -81,7 +81,7 @@ pub trait Object: Judgeable {
     /// # Errors
     ///
     /// When the history contradicts itself.
-    fn judge(history: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Self::Fault>;
+    fn judge(history: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Self::Error>;
 
     /// The name of what a verdict is about, if the object has more claims than [`Claim`] can name.
     fn claim_name(verdict: &Verdict<Self>) -> &'static str {

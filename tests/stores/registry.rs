@@ -87,7 +87,7 @@ impl Judgeable for Forking {
 }
 
 impl Object for Forking {
-    type Fault = Infallible;
+    type Error = Infallible;
     const NAME: &str = "forking";
     const INVARIANTS: &[Invariant] = &[Invariant::Causality];
 

@@ -25,7 +25,7 @@ pub const RETURNED: &str = "reads that returned something";
 pub const ELSEWHERE: &str = "reads at another node than the last write before them";
 
 impl Object for Action {
-    type Fault = HistoryError;
+    type Error = HistoryError;
 
     const NAME: &'static str = "call";
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Describer, time, timeline::FaultInSpan};
-use crate::history::{AffectedMessage, Fault, FaultKind, NAMELESS, Name, Party};
+use crate::history::{AffectedMessage, FaultKind, FaultRecord, NAMELESS, Name, Party};
 use crate::object::Object;
 
 /// The largest number of messages of a fault that are listed.
@@ -73,7 +73,7 @@ impl<A: Object> Describer<'_, A> {
     }
 
     /// `at 14 ms n2 lost its disk; it restarted at 20 ms`
-    fn went_down(&self, fault: &Fault, node: u32, how: &str, messages: u64) -> String {
+    fn went_down(&self, fault: &FaultRecord, node: u32, how: &str, messages: u64) -> String {
         format!(
             "at {} {} {how}; {}",
             time(fault.began),
@@ -205,7 +205,7 @@ fn clock(jump_ns: i64, drift_ppm: i32) -> String {
 }
 
 /// How a node crashed, and what it forgot, where that is known.
-fn crashed(fault: &Fault) -> String {
+fn crashed(fault: &FaultRecord) -> String {
     match fault.unsynced {
         Some(0) => "crashed".to_owned(),
         Some(records) => {
@@ -217,7 +217,7 @@ fn crashed(fault: &Fault) -> String {
 }
 
 /// How a node lost power, and what had not reached its disk.
-fn lost_power(fault: &Fault) -> String {
+fn lost_power(fault: &FaultRecord) -> String {
     match fault.unsynced {
         Some(0) => "lost power, and had synced all that it had written to files".to_owned(),
         Some(files) => {
@@ -229,7 +229,7 @@ fn lost_power(fault: &Fault) -> String {
 }
 
 /// How a node came to an old copy of its disk, and what that lacked.
-fn got_old_disk(fault: &Fault) -> String {
+fn got_old_disk(fault: &FaultRecord) -> String {
     let lacked = fault.unsynced.filter(|newer| *newer > 0);
     let lacked = lacked.map_or_else(String::new, |newer| {
         format!(" that lacked {}", counted(newer, "change"))
@@ -238,7 +238,7 @@ fn got_old_disk(fault: &Fault) -> String {
 }
 
 /// When a node that was down came back, and what it missed.
-fn back(fault: &Fault, messages: u64) -> String {
+fn back(fault: &FaultRecord, messages: u64) -> String {
     let back = match fault.ended {
         Some(ended) => format!("it restarted at {}", time(ended)),
         None => "it stayed down until the run ended".to_owned(),

@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 use super::Describer;
 use crate::{
     format::fault_as_json,
-    history::{AffectedMessage, Fault, FaultKind, History, OpId, Party, TimeNs},
+    history::{AffectedMessage, FaultKind, FaultRecord, History, OpId, Party, TimeNs},
     object::Object,
     relations::{MAX_OPERATIONS, Relation},
     sorting::Order,
@@ -187,7 +187,7 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
 }
 
 /// Whether a fault can be a step of a proof. A report takes those inside a node from the trace, which says what they did.
-fn is_step(fault: &Fault) -> bool {
+fn is_step(fault: &FaultRecord) -> bool {
     let is_inside = matches!(
         fault.kind,
         FaultKind::DiskError(_) | FaultKind::Corruption(_) | FaultKind::Action(_)
@@ -196,7 +196,7 @@ fn is_step(fault: &Fault) -> bool {
 }
 
 /// Whether a node may have forgotten something. A power loss takes a program's memory, even if its files were synced.
-fn is_relevant_restart(fault: &Fault) -> bool {
+fn is_relevant_restart(fault: &FaultRecord) -> bool {
     fault.may_have_forgotten() || matches!(fault.kind, FaultKind::PowerLoss(_))
 }
 
@@ -265,7 +265,7 @@ fn add_faults<A: Object>(
 
 /// A fault, restricted to a span of time.
 pub(super) struct FaultInSpan<'h> {
-    pub(super) fault: &'h Fault,
+    pub(super) fault: &'h FaultRecord,
     begin: TimeNs,
     end: TimeNs,
     /// The nodes of the steps.

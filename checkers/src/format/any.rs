@@ -55,6 +55,6 @@ pub fn read_recorded(reader: impl BufRead) -> Result<AnyHistory, FormatError> {
     }
     let header = read_header(&first)?;
     let read = HistoryReader::after(header, lines)?.read_all();
-    read.fault
+    read.error
         .map_or(Ok(AnyHistory::Siblings(read.history)), Err)
 }

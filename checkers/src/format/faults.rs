@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Names, lines::Problem};
 use crate::{
-    history::{AffectedMessage, Fault, FaultKind, Name, Party, TimeNs},
+    history::{AffectedMessage, FaultKind, FaultRecord, Name, Party, TimeNs},
     interned::Interned,
 };
 
@@ -83,7 +83,7 @@ struct MessageLine {
 
 impl FaultLine {
     /// The line of a fault; `None` when it refers to a node or client without a name.
-    pub(super) fn of(names: Names<'_>, number: u64, fault: &Fault) -> Option<Self> {
+    pub(super) fn of(names: Names<'_>, number: u64, fault: &FaultRecord) -> Option<Self> {
         let node = |node: u32| names.nodes.get(node as usize).cloned();
         let mut at = None;
         let mut links = Vec::new();
@@ -203,7 +203,7 @@ impl FaultLine {
     }
 
     /// Converts the line to a fault. If the line has a problem, the invalid part is dropped.
-    pub(super) fn fault(self, names: &mut Interned) -> Fault {
+    pub(super) fn fault(self, names: &mut Interned) -> FaultRecord {
         let node = self
             .node
             .map_or(0, |node| names.nodes.number(node.as_str()));
@@ -237,7 +237,7 @@ impl FaultLine {
             },
         };
         let messages = self.messages.iter();
-        Fault {
+        FaultRecord {
             kind,
             began: self.began_ns,
             ended: self.ended_ns,

@@ -13,7 +13,7 @@ use super::{
     text::{Line, Lines},
 };
 use crate::{
-    history::{Action, Fault, Header, History, Name, Operation},
+    history::{Action, FaultRecord, Header, History, Name, Operation},
     interned::Interned,
 };
 
@@ -28,7 +28,7 @@ const OTHER_FORMATS: &str = "docs/reference/foreign-formats.md shows which other
 /// expected and what to do.
 pub fn read_history(reader: impl BufRead) -> Result<History, FormatError> {
     let read = read_what_is_readable(reader)?;
-    read.fault.map_or(Ok(read.history), Err)
+    read.error.map_or(Ok(read.history), Err)
 }
 
 /// Reads a history up to the first error, so that the intact part of a damaged file is not lost.
@@ -46,7 +46,7 @@ pub struct ReadableHistory {
     /// The operations before the error.
     pub history: History,
     /// The error that ended reading, if there was one.
-    pub fault: Option<FormatError>,
+    pub error: Option<FormatError>,
 }
 
 /// Reads a history operation by operation.
@@ -95,9 +95,9 @@ impl<R: BufRead> HistoryReader<R> {
             std::mem::take(&mut self.names),
             std::mem::take(&mut self.state),
         );
-        let fault = operations.read_all(self.lines, self.announced).err();
+        let error = operations.read_all(self.lines, self.announced).err();
         let history = operations.into_history(self.header, self.faults, |_| ());
-        ReadableHistory { history, fault }
+        ReadableHistory { history, error }
     }
 
     /// What the history says about itself.
@@ -107,7 +107,7 @@ impl<R: BufRead> HistoryReader<R> {
 
     /// The faults. They may name nodes and clients that no operation names, so call this after the
     /// last operation. A second call returns none.
-    pub fn faults(&mut self) -> Vec<Fault> {
+    pub fn faults(&mut self) -> Vec<FaultRecord> {
         let lines = std::mem::take(&mut self.faults).into_iter();
         lines.map(|line| line.fault(&mut self.names)).collect()
     }

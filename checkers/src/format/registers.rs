@@ -429,7 +429,7 @@ mod tests {
     use super::*;
     use crate::{
         format::{AnyHistory, read_recorded},
-        history::{Fault, FaultKind},
+        history::{FaultKind, FaultRecord},
     };
 
     fn history() -> RegisterHistory {
@@ -463,7 +463,7 @@ mod tests {
             names.history("a test".to_owned(), Clock::Nanoseconds, initial, operations);
         history.tables.final_reads = vec![OpId(0), OpId(4)];
         history.tables.most_stale.insert(OpId(4), 1_000);
-        history.faults.push(Fault {
+        history.faults.push(FaultRecord {
             kind: FaultKind::Crash(1),
             began: 3,
             ended: None,

@@ -8,7 +8,7 @@ use super::{
     faults::FaultLine,
     lines::{HeaderLine, OperationLine},
 };
-use crate::history::{Actions, Fault, Header, History, Name, OpId, Operation};
+use crate::history::{Actions, FaultRecord, Header, History, Name, OpId, Operation};
 
 /// The size of the blocks that are written, in bytes.
 const BLOCK: usize = 1 << 16;
@@ -65,7 +65,7 @@ pub(super) fn line(writer: &mut (impl IoWrite + ?Sized), line: &impl Serialize) 
 pub(super) fn write_faults(
     writer: &mut dyn IoWrite,
     names: Names<'_>,
-    faults: &[Fault],
+    faults: &[FaultRecord],
 ) -> io::Result<()> {
     (0..).zip(faults).try_for_each(|(number, fault)| {
         let fault = FaultLine::of(names, number, fault).ok_or_else(|| {
@@ -109,7 +109,7 @@ impl<W: IoWrite> HistoryWriter<W> {
         writer: W,
         header: &Header,
         names: Names<'_>,
-        faults: &[Fault],
+        faults: &[FaultRecord],
         operations: u64,
     ) -> io::Result<Self> {
         let header = HeaderLine::of(header, operations, faults.len() as u64);
@@ -120,7 +120,7 @@ impl<W: IoWrite> HistoryWriter<W> {
         writer: W,
         header: &HeaderLine,
         names: Names<'_>,
-        faults: &[Fault],
+        faults: &[FaultRecord],
         operations: u64,
     ) -> io::Result<Self> {
         let mut begun = Self {

@@ -7,7 +7,7 @@ use super::TimeNs;
 
 /// A fault that was active for a while.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fault {
+pub struct FaultRecord {
     /// What went wrong.
     pub kind: FaultKind,
     /// When it began.
@@ -93,7 +93,7 @@ pub enum Party {
     Node(u32),
 }
 
-impl Fault {
+impl FaultRecord {
     /// True when the fault changed the course of the run, or may have: for a node that was ended,
     /// it may be unknown what it lost.
     pub fn may_have_affected(&self) -> bool {

@@ -19,7 +19,7 @@ pub(crate) use self::data::Content;
 pub use self::{
     clock::{ClockPool, Entries, ReportedClock},
     data::Data,
-    fault::{AffectedMessage, Fault, FaultKind, Party},
+    fault::{AffectedMessage, FaultKind, FaultRecord, Party},
     observation::Observation,
     shared::{Siblings, Sources},
 };
@@ -114,7 +114,7 @@ pub struct History<A: Actions = Action> {
     /// The operations, ordered by invocation time.
     pub operations: Vec<Operation<A>>,
     /// The faults during the run, as far as they were recorded. No verdict depends on them.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<FaultRecord>,
     /// The tables that actions refer to by number.
     pub tables: A::Tables,
 }

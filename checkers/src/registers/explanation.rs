@@ -21,7 +21,7 @@ use crate::{
 };
 
 impl Object for Action {
-    type Fault = HistoryError;
+    type Error = HistoryError;
 
     const NAME: &'static str = "register";
 

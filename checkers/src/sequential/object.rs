@@ -124,7 +124,7 @@ pub(super) fn request_and_response(operation: &Operation<Exchange>) -> [String; 
 }
 
 impl Object for Exchange {
-    type Fault = ModelError;
+    type Error = ModelError;
 
     const NAME: &'static str = "model";
     const INVARIANTS: &'static [Invariant] = &[Invariant::Linearizability];

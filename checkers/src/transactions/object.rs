@@ -24,7 +24,7 @@ use crate::{
 };
 
 impl Object for Transaction {
-    type Fault = RepeatedWrite;
+    type Error = RepeatedWrite;
 
     const NAME: &'static str = "transactions";
     const HAS_KEYS: bool = false;

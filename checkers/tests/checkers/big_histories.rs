@@ -229,7 +229,7 @@ fn what_is_before_an_error_is_kept() {
     damaged[line] = b'[';
     let read = read_what_is_readable(damaged.as_slice()).unwrap();
     assert!(read.history.operations == whole.operations[..100]);
-    let error = read.fault.unwrap();
+    let error = read.error.unwrap();
     assert!(
         matches!(error, FormatError::Malformed { line: 102, .. }),
         "{error}"

@@ -7,7 +7,7 @@ use sibcheck_checkers::{
     Claim, HistoryError, Invariant, ObjectModel, Outcome,
     format::{FormatError, read_history, read_what_is_readable, write_history},
     history::{
-        Action, AffectedMessage, Expectation, Fault, FaultKind, History, OpId, Party, Version,
+        Action, AffectedMessage, Expectation, FaultKind, FaultRecord, History, OpId, Party, Version,
     },
     judge,
 };
@@ -57,7 +57,7 @@ fn example_with_faults() -> History {
     let mut history = example();
     let message = |at, from, to| AffectedMessage { at, from, to };
     let (c2, n1, n2) = (Party::Client(1), Party::Node(0), Party::Node(1));
-    let fault = |kind, messages, first| Fault {
+    let fault = |kind, messages, first| FaultRecord {
         kind,
         began: 1,
         ended: Some(9),
@@ -71,7 +71,7 @@ fn example_with_faults() -> History {
             7,
             vec![message(3, n2, n1)],
         ),
-        Fault {
+        FaultRecord {
             ended: None,
             unsynced: Some(2),
             ..fault(FaultKind::Crash(1), 1, vec![message(4, c2, n2)])
@@ -86,7 +86,7 @@ fn example_with_faults() -> History {
             1,
             Vec::new(),
         ),
-        Fault {
+        FaultRecord {
             unsynced: Some(3),
             ..fault(FaultKind::PowerLoss(0), 0, Vec::new())
         },
@@ -315,7 +315,7 @@ fn however_the_bytes_come_the_history_is_the_same() {
         let read = read_what_is_readable(reader).unwrap();
         assert_eq!(read.history.operations, history.operations[..4]);
         assert!(matches!(
-            read.fault,
+            read.error,
             Some(FormatError::Truncated { line: 6 })
         ));
     }
@@ -354,7 +354,7 @@ fn what_a_header_announces_is_not_believed() {
     let read = read_what_is_readable(format!("{header}\n{line}\n").as_bytes()).unwrap();
     assert_eq!(read.history.operations.len(), 1);
     assert!(matches!(
-        read.fault,
+        read.error,
         Some(FormatError::WrongCount { found: 1, .. })
     ));
 }

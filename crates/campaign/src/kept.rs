@@ -5,7 +5,7 @@ use std::{ops::ControlFlow, time::Duration};
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers::{
     AnyJudged, Claim, Outcome,
-    history::{Fault, FaultKind, Status},
+    history::{FaultKind, FaultRecord, Status},
 };
 use sibcheck_engine::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
@@ -371,8 +371,9 @@ impl KeptPlan {
 
 /// Whether a fault has affected a run, or may have. A power loss counts even if all was synced, as it is once the bug is fixed.
 pub fn has_effective_fault(run: &CheckedRun) -> bool {
-    let is_effective =
-        |fault: &Fault| fault.may_have_affected() || matches!(fault.kind, FaultKind::PowerLoss(_));
+    let is_effective = |fault: &FaultRecord| {
+        fault.may_have_affected() || matches!(fault.kind, FaultKind::PowerLoss(_))
+    };
     run.record.faults.iter().any(|fault| fault.affected() > 0)
         || run.history.faults().iter().any(is_effective)
 }

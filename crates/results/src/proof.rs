@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use sibcheck_campaign::{Breach, CheckedRun, FailureKind, Repeats, logs::LogViolation};
-use sibcheck_checkers::{Outcome, history::Fault};
+use sibcheck_checkers::{Outcome, history::FaultRecord};
 use sibcheck_simulator::plans::Shrunk;
 
 /// A violation or the failure of a node, with everything that is needed to repeat it.
@@ -53,6 +53,6 @@ impl Proof {
     /// Whether no fault can have affected anything in the run that proves it.
     pub fn is_faultless(&self) -> bool {
         let mut faults = self.run.history.faults().iter();
-        !faults.any(Fault::may_have_affected)
+        !faults.any(FaultRecord::may_have_affected)
     }
 }

@@ -103,7 +103,7 @@ impl SpanKind {
 
 /// A fault of a history that is to be drawn.
 pub(super) struct DrawnFault<'j> {
-    pub(super) fault: &'j history::Fault,
+    pub(super) fault: &'j history::FaultRecord,
     label: String,
     text: String,
 }
@@ -143,7 +143,7 @@ pub(super) fn of<'j>(
 }
 
 /// What a node lost when it ended, or how wrong its clock was.
-fn detail(fault: &history::Fault) -> String {
+fn detail(fault: &history::FaultRecord) -> String {
     match (&fault.kind, fault.unsynced) {
         (FaultKind::Crash(_), Some(0)) => "nothing lost".to_owned(),
         (FaultKind::Crash(_), Some(records)) => format!("{} lost", count(records, "record")),

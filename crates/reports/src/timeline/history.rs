@@ -6,7 +6,7 @@ use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
     explanation::What,
-    history::{Fault, FaultKind, Name, OpId, TimeNs},
+    history::{FaultKind, FaultRecord, Name, OpId, TimeNs},
 };
 
 use super::{Category, FROM, TO, TimelineRow};
@@ -43,7 +43,7 @@ fn first_at(rows: &[TimelineRow], ns: i64) -> usize {
 }
 
 /// The beginning and the end of a fault, unless the trace has them.
-fn of_fault(fault: &Fault, nodes: &[Name]) -> Vec<TimelineRow> {
+fn of_fault(fault: &FaultRecord, nodes: &[Name]) -> Vec<TimelineRow> {
     let name = |node: u32| nodes.get(node as usize).map_or("", Name::as_str);
     let (place, event, detail) = match &fault.kind {
         FaultKind::Partition(links) => {

@@ -1130,7 +1130,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
 /// Converts a fault for a history with `nodes` nodes. Returns `None` if it never began, or if its node does
 /// not exist.
-fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<history::Fault> {
+fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<history::FaultRecord> {
     let existing = |node: u32| (node < nodes).then_some(node);
     let party = |address| match address {
         Address::Client(identity) => Party::Client(identity),
@@ -1141,7 +1141,7 @@ fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<his
         from: party(message.from),
         to: party(message.to),
     };
-    Some(history::Fault {
+    Some(history::FaultRecord {
         kind: match &fault.what {
             FaultKind::Reorder => history::FaultKind::Reorder,
             FaultKind::Loss { .. } => history::FaultKind::Loss,
