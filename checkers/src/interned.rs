@@ -9,7 +9,7 @@ use crate::{history::Name, index};
 
 /// The names that operations refer to, by number.
 #[derive(Clone, Debug, Default)]
-pub struct Interned {
+pub struct NameTables {
     /// The names of the clients.
     pub clients: NameTable,
     /// The names of the nodes.

@@ -17,7 +17,7 @@ use crate::{
     history::{self, Action, FaultRecord, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
-    verdict::{Invariant, Outcome, Reason, Step, Unknown, Verdict, Violation},
+    verdict::{Invariant, Outcome, ProofStep, Reason, Unknown, Verdict, Violation},
 };
 
 /// A history and the verdict on it. The object is a store of siblings unless `A` names another.
@@ -31,7 +31,7 @@ pub struct Judged<A: Object = Action> {
 
 /// The properties of an operation that all objects have in common.
 #[derive(Clone, Copy, Debug)]
-pub struct Operation<'j> {
+pub struct OperationSummary<'j> {
     /// Index into [`AnyJudged::clients`].
     pub client: u32,
     /// Index into [`AnyJudged::nodes`].
@@ -50,7 +50,7 @@ pub struct Operation<'j> {
     pub sources: &'j [OpId],
 }
 
-impl Operation<'_> {
+impl OperationSummary<'_> {
     /// The greatest power of two nanoseconds that its client waited for an answer: 10 for 1,024 ns to 2,047 ns.
     /// `None` if it was not answered.
     pub fn latency_power(&self) -> Option<u32> {
@@ -61,7 +61,7 @@ impl Operation<'_> {
 
 /// A violated invariant of a judged history.
 #[derive(Clone, Copy, Debug)]
-pub struct Violated<'j> {
+pub struct ViolationRef<'j> {
     of: &'j dyn AnyJudged,
     at: usize,
     /// The violated invariant.
@@ -74,7 +74,7 @@ pub struct Violated<'j> {
     pub evidence: &'j [OpId],
 }
 
-impl Violated<'_> {
+impl ViolationRef<'_> {
     /// The violation in one sentence.
     pub fn sentence(&self) -> String {
         self.of.sentence(self.at)
@@ -125,7 +125,7 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn exercised(&self) -> Vec<(Invariant, u64)>;
 
     /// The violations, causes before their consequences.
-    fn violations(&self) -> Vec<Violated<'_>>;
+    fn violations(&self) -> Vec<ViolationRef<'_>>;
 
     /// The position of the violation that reports lead with. If it is not 0, the first violation is its cause, and
     /// its proof includes the proof of that.
@@ -195,10 +195,10 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn operations(&self) -> usize;
 
     /// The common properties of the operation with this number, which must exist.
-    fn operation(&self, op: OpId) -> Operation<'_>;
+    fn operation(&self, op: OpId) -> OperationSummary<'_>;
 
     /// The given operations as reports list them, in the given order.
-    fn told(&self, operations: &[OpId]) -> Vec<Step>;
+    fn told(&self, operations: &[OpId]) -> Vec<ProofStep>;
 
     /// So many of the last operations, and the faults among and after them.
     fn last_moments(&self, most: usize) -> Vec<Moment>;
@@ -303,9 +303,9 @@ impl<A: Object> AnyJudged for Judged<A> {
         claims.map(|claim| (claim, A::summary(claim))).collect()
     }
 
-    fn violations(&self) -> Vec<Violated<'_>> {
+    fn violations(&self) -> Vec<ViolationRef<'_>> {
         let violations = self.verdict.violations.iter().enumerate();
-        let violated = violations.map(|(at, violation)| Violated {
+        let violated = violations.map(|(at, violation)| ViolationRef {
             of: self,
             at,
             invariant: violation.invariant,
@@ -395,7 +395,7 @@ impl<A: Object> AnyJudged for Judged<A> {
         self.history.operations.len()
     }
 
-    fn operation(&self, op: OpId) -> Operation<'_> {
+    fn operation(&self, op: OpId) -> OperationSummary<'_> {
         let history::Operation {
             client,
             node,
@@ -405,7 +405,7 @@ impl<A: Object> AnyJudged for Judged<A> {
             status,
             action,
         } = &self.history.operations[op.at()];
-        Operation {
+        OperationSummary {
             client: *client,
             node: *node,
             key: *key,
@@ -417,7 +417,7 @@ impl<A: Object> AnyJudged for Judged<A> {
         }
     }
 
-    fn told(&self, operations: &[OpId]) -> Vec<Step> {
+    fn told(&self, operations: &[OpId]) -> Vec<ProofStep> {
         told_operations(&self.history, operations)
     }
 

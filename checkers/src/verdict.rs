@@ -47,7 +47,7 @@ pub struct Verdict<A: Judgeable = Action> {
     /// What could not be tested, and why. Filled even if there are violations.
     pub unknown: Vec<Unknown>,
     /// How often each invariant had something to test.
-    pub exercised: Exercised,
+    pub exercised: ExerciseCounts,
     /// Further counts. For siblings: how often the history got into interesting situations.
     pub figures: A::Figures,
 }
@@ -66,15 +66,15 @@ impl<A: Judgeable> Verdict<A> {
 /// vacuously.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "BTreeMap<Invariant, u64>", from = "BTreeMap<Invariant, u64>")]
-pub struct Exercised([u64; Invariant::ALL.len()]);
+pub struct ExerciseCounts([u64; Invariant::ALL.len()]);
 
-impl From<Exercised> for BTreeMap<Invariant, u64> {
-    fn from(exercised: Exercised) -> Self {
+impl From<ExerciseCounts> for BTreeMap<Invariant, u64> {
+    fn from(exercised: ExerciseCounts) -> Self {
         exercised.iter().filter(|(_, times)| *times > 0).collect()
     }
 }
 
-impl From<BTreeMap<Invariant, u64>> for Exercised {
+impl From<BTreeMap<Invariant, u64>> for ExerciseCounts {
     fn from(times: BTreeMap<Invariant, u64>) -> Self {
         let mut exercised = Self::default();
         for (invariant, tested) in times {
@@ -84,7 +84,7 @@ impl From<BTreeMap<Invariant, u64>> for Exercised {
     }
 }
 
-impl Exercised {
+impl ExerciseCounts {
     /// How often `invariant` had something to test.
     pub const fn count(&self, invariant: Invariant) -> u64 {
         self.0[invariant as usize]
@@ -500,7 +500,7 @@ pub enum Reason {
 
 /// One operation of the evidence, with real names, ready to be listed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct ProofStep {
     /// Its number in the history.
     pub op: OpId,
     /// The client.
@@ -518,7 +518,7 @@ pub struct Step {
 }
 
 /// The unit of the times is part of their field names: `invoked_ns` or `invoked_position`.
-impl Serialize for Step {
+impl Serialize for ProofStep {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (invoked, completed) = match self.clock {
             Clock::Nanoseconds => ("invoked_ns", "completed_ns"),

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use sibcheck_campaign::{Purpose, Subject};
-use sibcheck_checkers::judged::Violated;
+use sibcheck_checkers::judged::ViolationRef;
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{ByteChoices, Choices, Plan, Shape, generate},
@@ -74,7 +74,7 @@ pub(super) fn run_among(stores: &[Store], data: &[u8]) {
             .run(&plan, Purpose::Shrink)
             .expect("its history makes sense");
         let checked = observed.run.history;
-        let first = checked.violations().first().map(Violated::sentence);
+        let first = checked.violations().first().map(ViolationRef::sentence);
         assert!(first.is_none(), "{store}: {}", first.unwrap_or_default());
         let mut text = Vec::new();
         checked.write_history(&mut text).expect("memory takes it");

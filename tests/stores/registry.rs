@@ -12,7 +12,7 @@ use sibcheck_checkers::{
     history::{Actions, Header, OpId},
     object::Numbers,
     relations::Link,
-    verdict::{Exercised, Judgeable},
+    verdict::{ExerciseCounts, Judgeable},
 };
 use sibcheck_reports as reports;
 use sibcheck_stores::Store;
@@ -105,7 +105,7 @@ impl Object for Forking {
             replica_monotonic: false,
             violations: vec![violation],
             unknown: Vec::new(),
-            exercised: Exercised::default(),
+            exercised: ExerciseCounts::default(),
             figures: (),
         })
     }

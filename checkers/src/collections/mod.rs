@@ -66,7 +66,7 @@ use crate::{
     claim::{Claim, Promise},
     history::{OpId, TimeNs},
     parallel::map_each,
-    verdict::{self, Exercised, Invariant, Judgeable, Outcome, Reason, Unknown},
+    verdict::{self, ExerciseCounts, Invariant, Judgeable, Outcome, Reason, Unknown},
 };
 use history::{field, fields, is_keyed, items, whole};
 
@@ -164,7 +164,7 @@ struct TestResults {
     promise: Promise,
     /// The violations by invariant and key.
     found: BTreeMap<(Invariant, u32), CollectionViolation>,
-    exercised: Exercised,
+    exercised: ExerciseCounts,
     unknown: Vec<Unknown>,
     figures: Figures,
 }
@@ -174,7 +174,7 @@ impl TestResults {
         Self {
             promise,
             found: BTreeMap::new(),
-            exercised: Exercised::default(),
+            exercised: ExerciseCounts::default(),
             unknown: Vec::new(),
             figures: Figures::default(),
         }

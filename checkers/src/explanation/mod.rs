@@ -26,13 +26,13 @@ use crate::{
     object_model::ObjectModel,
     relations::Link,
     shown,
-    verdict::{Step, Verdict, Violation},
+    verdict::{ProofStep, Verdict, Violation},
 };
 
 pub(crate) use crate::finding_kinds as kinds;
 pub use crate::finding_kinds::{Explanation, FindingKind};
 pub(crate) use timeline::last_moments;
-pub use timeline::{Moment, Timeline, What};
+pub use timeline::{Moment, MomentKind, Timeline};
 pub use times::moment;
 pub(crate) use times::time;
 
@@ -76,7 +76,7 @@ impl<A: Object> Verdict<A> {
 }
 
 /// The given operations as reports list them, in the given order.
-pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> Vec<Step> {
+pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> Vec<ProofStep> {
     let describer = Describer::new(history);
     operations.iter().map(|op| describer.step(*op)).collect()
 }
@@ -101,7 +101,7 @@ impl<A: Object> Violation<A> {
     }
 
     /// The operations of the evidence, in the order of their invocation.
-    pub fn steps(&self, history: &History<A>) -> Vec<Step> {
+    pub fn steps(&self, history: &History<A>) -> Vec<ProofStep> {
         told_operations(history, &self.evidence)
     }
 
@@ -110,7 +110,7 @@ impl<A: Object> Violation<A> {
     /// Long answers and long evidence are cut off, and the JSON says how much is missing.
     pub fn to_json(&self, history: &History<A>) -> Json {
         let evidence = self.evidence.iter().take(MAX_JSON_STEPS);
-        let evidence: Vec<Step> = evidence
+        let evidence: Vec<ProofStep> = evidence
             .map(|op| Describer::new(history).step(*op))
             .collect();
         let explanation = self.explanation(history);
@@ -150,9 +150,9 @@ impl<'h, A: Object> Describer<'h, A> {
         Self { history, evidence }
     }
 
-    fn step(&self, id: OpId) -> Step {
+    fn step(&self, id: OpId) -> ProofStep {
         let op = &self.history.operations[id.at()];
-        Step {
+        ProofStep {
             op: id,
             client: self.history.client_name(op.client).clone(),
             node: self.history.nodes.get(op.node as usize).cloned(),

@@ -39,12 +39,12 @@ pub struct Moment {
     /// What happened, with the time.
     pub text: String,
     /// The kind of line.
-    pub what: What,
+    pub what: MomentKind,
 }
 
 /// What a line of a timeline describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum MomentKind {
     /// This operation.
     Operation(OpId),
     /// A fault, by its position in [`History::faults`].
@@ -57,7 +57,7 @@ impl Moment {
     /// The line as reports print it: `2a. at 61 ms n3 crashed …`
     pub fn line(&self) -> String {
         match self.what {
-            What::LeftOut(_) => self.text.clone(),
+            MomentKind::LeftOut(_) => self.text.clone(),
             _ => format!("{}. {}", self.label, self.text),
         }
     }
@@ -78,7 +78,7 @@ impl<A: Object> Violation<A> {
                 label: A::label(self, *op)
                     .unwrap_or_else(|| number(&listed, *op).unwrap_or(0).to_string()),
                 text: Describer::new(history).line(*op, &step) + A::part(self, history, *op),
-                what: What::Operation(*op),
+                what: MomentKind::Operation(*op),
             });
         }
         moments.extend(left_out(all.len() - next, "operation"));
@@ -99,13 +99,15 @@ impl<A: Object> Violation<A> {
     pub(super) fn timeline_as_json(&self, history: &History<A>) -> Json {
         let moments = self.timeline(history).moments.into_iter();
         let entries = moments.map(|moment| match moment.what {
-            What::Operation(op) => json!({"label": moment.label, "op": op, "text": moment.text}),
-            What::Fault(at) => json!({
+            MomentKind::Operation(op) => {
+                json!({"label": moment.label, "op": op, "text": moment.text})
+            }
+            MomentKind::Fault(at) => json!({
                 "label": moment.label,
                 "fault": fault_as_json(history, at),
                 "text": moment.text,
             }),
-            What::LeftOut(number) => json!({"left_out": number, "text": moment.text}),
+            MomentKind::LeftOut(number) => json!({"left_out": number, "text": moment.text}),
         });
         entries.collect()
     }
@@ -153,7 +155,7 @@ fn left_out(number: usize, what: &str) -> Option<Moment> {
     (number > 0).then(|| Moment {
         label: String::new(),
         text: format!("… {number} more {what}{plural}"),
-        what: What::LeftOut(number),
+        what: MomentKind::LeftOut(number),
     })
 }
 
@@ -164,7 +166,7 @@ pub(crate) fn last_moments<A: Object>(history: &History<A>, most: usize) -> Vec<
     let moment = |(number, op): (usize, &OpId)| Moment {
         label: number.to_string(),
         text: Describer::new(history).step(*op).text,
-        what: What::Operation(*op),
+        what: MomentKind::Operation(*op),
     };
     let mut moments = (skipped + 1..).zip(&listed).map(moment).collect();
     let first = match listed.first() {
@@ -237,9 +239,9 @@ fn add_faults<A: Object>(
     faults.truncate(MAX_FAULTS);
     for (time, at, text) in faults {
         let earlier = |moment: &Moment| match moment.what {
-            What::Operation(op) => history.operations[op.at()].invoked <= time,
-            What::Fault(_) => true,
-            What::LeftOut(_) => false,
+            MomentKind::Operation(op) => history.operations[op.at()].invoked <= time,
+            MomentKind::Fault(_) => true,
+            MomentKind::LeftOut(_) => false,
         };
         let place = moments
             .iter()
@@ -248,7 +250,7 @@ fn add_faults<A: Object>(
         let number =
             skipped + listed.partition_point(|op| history.operations[op.at()].invoked <= time);
         let same = |moment: &&Moment| {
-            let of_fault = matches!(moment.what, What::Fault(_));
+            let of_fault = matches!(moment.what, MomentKind::Fault(_));
             of_fault && moment.label.trim_end_matches(char::is_alphabetic) == number.to_string()
         };
         let letter = moments.iter().filter(same).count();
@@ -256,7 +258,7 @@ fn add_faults<A: Object>(
         let moment = Moment {
             label: format!("{number}{letter}"),
             text,
-            what: What::Fault(at),
+            what: MomentKind::Fault(at),
         };
         moments.insert(place, moment);
     }

@@ -29,7 +29,7 @@ use crate::{
         Action, Call, CollectionHistory, CollectionOperation, Model, Tables, is_keyed,
     },
     history::{Data, Header, Name, OpId, Status, TimeNs},
-    interned::Interned,
+    interned::NameTables,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -123,7 +123,7 @@ pub(super) fn read(
     mut lines: Lines<impl BufRead>,
 ) -> Result<CollectionHistory, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
-    let mut operations = Operations::after(0, Interned::default(), ());
+    let mut operations = Operations::after(0, NameTables::default(), ());
     operations.read_all(lines, header.operations)?;
     if operations.names.keys.names.is_empty() {
         operations.names.keys.number("");
@@ -145,7 +145,7 @@ impl LineFormat for Action {
     fn operation(
         line: &Line<'_>,
         expected: u64,
-        names: &mut Interned,
+        names: &mut NameTables,
         (): &mut (),
     ) -> Result<CollectionOperation, FormatError> {
         let read: OperationLine = line.parse()?;

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::{Names, lines::Problem};
 use crate::{
     history::{AffectedMessage, FaultKind, FaultRecord, Name, Party, TimeNs},
-    interned::Interned,
+    interned::NameTables,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -203,7 +203,7 @@ impl FaultLine {
     }
 
     /// Converts the line to a fault. If the line has a problem, the invalid part is dropped.
-    pub(super) fn fault(self, names: &mut Interned) -> FaultRecord {
+    pub(super) fn fault(self, names: &mut NameTables) -> FaultRecord {
         let node = self
             .node
             .map_or(0, |node| names.nodes.number(node.as_str()));
@@ -284,8 +284,8 @@ impl MessageLine {
         }
     }
 
-    fn message(&self, names: &mut Interned) -> Option<AffectedMessage> {
-        let Interned { clients, nodes, .. } = names;
+    fn message(&self, names: &mut NameTables) -> Option<AffectedMessage> {
+        let NameTables { clients, nodes, .. } = names;
         let (from, to) = match self.ends()? {
             MessageEnds::Nodes(from, to) => (
                 Party::Node(nodes.number(from.as_str())),

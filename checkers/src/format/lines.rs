@@ -15,7 +15,7 @@ use crate::{
         Action, Data, Expectation, Header, Name, Observation, OpId, Operation, Read, ReportedClock,
         Sibling, Sources, Status, TimeNs, Tombstones, Value, Version, Write,
     },
-    interned::Interned,
+    interned::NameTables,
     object_model::ObjectModel,
     sorting::Order,
 };
@@ -296,7 +296,7 @@ impl OperationLine {
         self.op
     }
 
-    pub(super) fn operation(self, names: &mut Interned) -> Result<Operation, Problem> {
+    pub(super) fn operation(self, names: &mut NameTables) -> Result<Operation, Problem> {
         Ok(Operation {
             client: names.clients.number(self.client.as_str()),
             node: names.nodes.number(self.node.as_str()),

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     history::{Actions, Header, History, Operation},
-    interned::Interned,
+    interned::NameTables,
     pieces::Piece,
 };
 
@@ -28,7 +28,7 @@ pub(super) trait LineFormat: Actions {
     fn operation(
         line: &Line<'_>,
         expected: u64,
-        names: &mut Interned,
+        names: &mut NameTables,
         state: &mut Self::ParserState,
     ) -> Result<Operation<Self>, FormatError>;
 
@@ -46,13 +46,13 @@ pub(super) struct Operations<A: LineFormat> {
     /// The number of the first one.
     first: u64,
     pub(super) list: Vec<Operation<A>>,
-    pub(super) names: Interned,
+    pub(super) names: NameTables,
     pub(super) state: A::ParserState,
 }
 
 impl<A: LineFormat> Operations<A> {
     /// No operations yet.
-    pub(super) fn after(first: u64, names: Interned, state: A::ParserState) -> Self {
+    pub(super) fn after(first: u64, names: NameTables, state: A::ParserState) -> Self {
         Self {
             first,
             list: Vec::new(),
@@ -115,7 +115,8 @@ impl<A: LineFormat> Operations<A> {
             op: u64,
         }
         let first: OperationNumber = Line::all(piece).next()?.parse().ok()?;
-        let mut operations = Self::after(first.op, Interned::default(), A::ParserState::default());
+        let mut operations =
+            Self::after(first.op, NameTables::default(), A::ParserState::default());
         operations.read(piece).ok()?;
         Some(operations)
     }
@@ -176,7 +177,7 @@ mod tests {
 
     /// The operations and their error, read in pieces and line by line.
     fn read<A: LineFormat>(text: &str) -> [(Operations<A>, Option<String>); 2] {
-        let none = || Operations::after(0, Interned::default(), A::ParserState::default());
+        let none = || Operations::after(0, NameTables::default(), A::ParserState::default());
         let mut pieces = none();
         let mut lines = none();
         let whole = Piece {

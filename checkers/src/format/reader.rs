@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     history::{Action, FaultRecord, Header, History, Name, Operation},
-    interned::Interned,
+    interned::NameTables,
 };
 
 /// What to do with a file that has no header.
@@ -56,7 +56,7 @@ pub struct HistoryReader<R> {
     announced: u64,
     found: u64,
     faults: Vec<FaultLine>,
-    names: Interned,
+    names: NameTables,
     state: SiblingParserState,
 }
 
@@ -83,7 +83,7 @@ impl<R: BufRead> HistoryReader<R> {
             announced,
             found: 0,
             faults,
-            names: Interned::default(),
+            names: NameTables::default(),
             state: SiblingParserState::default(),
         })
     }
@@ -157,7 +157,7 @@ impl LineFormat for Action {
     fn operation(
         line: &Line<'_>,
         expected: u64,
-        names: &mut Interned,
+        names: &mut NameTables,
         state: &mut SiblingParserState,
     ) -> Result<Operation, FormatError> {
         let plain = plain::operation(line.text, expected, names, state);

@@ -36,7 +36,7 @@ use super::{
 use crate::{
     claim::Claim,
     history::{Clock, Header, Name, OpId, Status, TimeNs},
-    interned::Interned,
+    interned::NameTables,
     numbers::make_numbers_exact,
     registers::{
         CLAIMS,
@@ -241,7 +241,7 @@ pub(super) fn read(
     let faults = read_faults(&mut lines, header.faults)?;
     let mut state = RegisterParserState::default();
     let initial = equal(&mut state.values, header.initial);
-    let mut operations = Operations::<Action>::after(0, Interned::default(), state);
+    let mut operations = Operations::<Action>::after(0, NameTables::default(), state);
     operations.read_all(lines, header.operations)?;
     let meta = Header {
         origin: header.origin,
@@ -281,7 +281,7 @@ impl LineFormat for Action {
     fn operation(
         line: &Line<'_>,
         expected: u64,
-        names: &mut Interned,
+        names: &mut NameTables,
         state: &mut RegisterParserState,
     ) -> Result<RegisterOperation, FormatError> {
         if let Some(operation) = plain(line.text, expected, names, state) {
@@ -350,7 +350,7 @@ impl LineFormat for Action {
 fn plain(
     text: &[u8],
     expected: u64,
-    names: &mut Interned,
+    names: &mut NameTables,
     state: &mut RegisterParserState,
 ) -> Option<RegisterOperation> {
     let values = &mut state.values;

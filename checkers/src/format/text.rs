@@ -10,7 +10,7 @@ use super::{FormatError, OBJECT_OF_REGISTERS, VERSION_OF_REGISTERS, lines::Opera
 use crate::{
     bounded,
     history::{OpId, Operation},
-    interned::Interned,
+    interned::NameTables,
     numbers::long_integer,
     outside::{self, Outside},
     pieces::{Piece, Pieces},
@@ -143,7 +143,7 @@ impl Line<'_> {
     pub(super) fn operation(
         &self,
         expected: u64,
-        names: &mut Interned,
+        names: &mut NameTables,
     ) -> Result<Operation, FormatError> {
         let read: OperationLine = self.parse()?;
         self.expect_number(expected, read.number())?;

@@ -39,7 +39,7 @@ use super::{
 };
 use crate::{
     history::{Name, OpId, Operation, Status, TimeNs},
-    interned::Interned,
+    interned::NameTables,
     transactions::{builder::Builder, details::Details, history::TransactionHistory, level::Level},
 };
 
@@ -132,7 +132,7 @@ pub(super) fn read(
 ) -> Result<TransactionHistory, FormatError> {
     let faults = read_faults(&mut lines, header.faults)?;
     let mut builder = Builder::default();
-    let mut names = Interned::default();
+    let mut names = NameTables::default();
     let mut operations = Vec::new();
     let mut details = BTreeMap::new();
     while let Some(line) = lines.read()? {

@@ -39,7 +39,7 @@ pub struct OpId(pub u32);
 
 impl OpId {
     /// The most operations that a history can have.
-    pub(crate) const MOST: usize = u32::MAX as usize - 1;
+    pub(crate) const MAX_COUNT: usize = u32::MAX as usize - 1;
 
     /// The operation at a position.
     pub fn new(at: usize) -> Self {

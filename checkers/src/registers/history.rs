@@ -10,7 +10,7 @@ pub use crate::history::{Clock, Name, OpId, Status};
 use crate::{
     claim::Claim,
     history::{self, Actions, Header},
-    interned::Interned,
+    interned::NameTables,
 };
 
 /// A point in time: nanoseconds, or the position of an event in its file; see [`Clock`].
@@ -104,7 +104,7 @@ pub enum HistoryError {
     /// More operations than can be numbered.
     #[error(
         "the history has {operations} operations, and there can be {} at most; split it by key",
-        OpId::MOST
+        OpId::MAX_COUNT
     )]
     TooLong {
         /// The number of operations.
@@ -185,7 +185,7 @@ impl RegisterHistory {
     /// is missing.
     pub fn validate(&self) -> Result<(), HistoryError> {
         let names = self.operations.len();
-        if names > OpId::MOST {
+        if names > OpId::MAX_COUNT {
             return Err(HistoryError::TooLong { operations: names });
         }
         if self.tables.initial as usize >= self.tables.values.len() {
@@ -274,7 +274,7 @@ impl RegisterHistory {
 /// Numbers names and values while a history is built.
 #[derive(Clone, Debug, Default)]
 pub struct Interner {
-    names: Interned,
+    names: NameTables,
     integers: HashMap<i64, ValueId, FxBuildHasher>,
     /// All other values, as JSON.
     others: HashMap<String, ValueId, FxBuildHasher>,

@@ -62,7 +62,7 @@ use crate::{
     claim::Claim,
     index::number,
     parallel::map_each,
-    verdict::{Exercised, Invariant, Outcome},
+    verdict::{ExerciseCounts, Invariant, Outcome},
 };
 use by_key::ByKey;
 use history::{Action, OpId, Status, ValueId};
@@ -195,7 +195,7 @@ fn check_each_key(
         unknown.extend(one.unknown);
     }
     name_failed_writes(history, &mut violations);
-    let mut exercised = Exercised::default();
+    let mut exercised = ExerciseCounts::default();
     exercised.add(Invariant::Linearizability, figures.observations);
     if figures.observations == 0 && violations.is_empty() {
         let key = None;

@@ -45,7 +45,7 @@ use crate::{
     invariant::{Invariant, Outcome},
     parallel::map_each,
     sorting::Order,
-    verdict::Exercised,
+    verdict::ExerciseCounts,
 };
 
 const EVENTUAL: [Invariant; 3] = [
@@ -88,7 +88,7 @@ struct KeyResults {
     operations: u64,
     observations: u64,
     found: BTreeMap<Invariant, RegisterViolation>,
-    exercised: Exercised,
+    exercised: ExerciseCounts,
     /// An acknowledged write that no final read follows.
     unread: Option<OpId>,
     has_appends: bool,
@@ -109,7 +109,7 @@ impl<'h> WeakerChecks<'h> {
     /// The verdict by a claim other than `linearizable`.
     pub(super) fn verdict(&self, claim: Claim) -> RegisterVerdict {
         let promised = promised(claim);
-        let mut exercised = Exercised::default();
+        let mut exercised = ExerciseCounts::default();
         let mut figures = Figures::default();
         let mut violations = Vec::new();
         let mut unknown = Vec::new();
@@ -149,7 +149,7 @@ impl<'h> WeakerChecks<'h> {
     }
 
     /// What a claim promises and nothing in the history could have broken.
-    fn untested(&self, claim: Claim, exercised: &Exercised) -> Vec<Unknown> {
+    fn untested(&self, claim: Claim, exercised: &ExerciseCounts) -> Vec<Unknown> {
         let unknown = |reason| Unknown { key: None, reason };
         // The only node always agrees with itself.
         let alone = self.history.nodes.len() == 1 && claim != Claim::Convergent;

@@ -18,7 +18,7 @@ use crate::{
         Budget, Item, Linearization, MAX_STALLED_STEPS, NEVER, SearchEnd, Successors, Transitions,
         linearize, linearize_within,
     },
-    verdict::{Exercised, Reason, Unknown, Verdict, Violation},
+    verdict::{ExerciseCounts, Reason, Unknown, Verdict, Violation},
 };
 
 /// The most operations of the valid order, and the most refused ones, in a proof.
@@ -393,7 +393,7 @@ pub fn check_calls<M: Model>(
         (true, false) => Outcome::Unknown,
         (true, true) => Outcome::Valid,
     };
-    let mut exercised = Exercised::default();
+    let mut exercised = ExerciseCounts::default();
     exercised.add(Invariant::Linearizability, observations);
     let verdict = Verdict {
         outcome,

@@ -20,7 +20,7 @@ use crate::{
         situations::{Situation, Situations},
     },
     sorting::Order,
-    verdict::{Exercised, Invariant, Outcome, Reason, Unknown, Verdict, Violation},
+    verdict::{ExerciseCounts, Invariant, Outcome, Reason, Unknown, Verdict, Violation},
 };
 
 /// The results that are needed to check some promises.
@@ -34,7 +34,7 @@ pub(crate) struct SiblingAnalysis {
 
 /// The results of one key.
 struct KeyResults {
-    exercised: Exercised,
+    exercised: ExerciseCounts,
     violations: Vec<Violation>,
     /// True when something was lost for a reason other than wrong versions.
     lost_beside_versions: bool,
@@ -83,7 +83,7 @@ impl SiblingAnalysis {
     /// The verdict on a promise, which must be one of those that the analysis was made for.
     pub(crate) fn verdict(&self, promise: Promise) -> Verdict {
         let claim = promise.claim;
-        let mut exercised = Exercised::default();
+        let mut exercised = ExerciseCounts::default();
         let mut violations = Vec::new();
         let mut unknown = Vec::new();
         for (key, results) in (0..).zip(&self.keys) {
@@ -125,7 +125,7 @@ impl SiblingAnalysis {
     fn untested(
         &self,
         promise: Promise,
-        exercised: &Exercised,
+        exercised: &ExerciseCounts,
         unbroken: bool,
     ) -> impl Iterator<Item = Reason> {
         let has_informative_read = |key: &KeyResults| match promise.claim {
@@ -164,7 +164,7 @@ impl KeyResults {
             || Situations::of(&view),
             || invariants::check(promises, &input),
         );
-        let mut exercised = Exercised::default();
+        let mut exercised = ExerciseCounts::default();
         let mut violations = Vec::new();
         let mut open = None;
         for (invariant, tested) in tested {

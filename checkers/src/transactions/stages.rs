@@ -12,7 +12,7 @@ use super::{
 use crate::{
     claim::Claim,
     invariant::{Invariant, Outcome},
-    verdict::{Exercised, Reason, Unknown, Violation},
+    verdict::{ExerciseCounts, Reason, Unknown, Violation},
 };
 
 /// The violations that a stage found, or why it could not decide.
@@ -48,7 +48,7 @@ impl<'h> Checker<'h> {
             .sum();
         // The index leaves out ambiguous reads and anomalous ones.
         let reads = reads + u64::from(index.has_ambiguous_reads || !index.locals.is_empty());
-        let mut exercised = Exercised::default();
+        let mut exercised = ExerciseCounts::default();
         exercised.add(Invariant::NoThinAir, reads);
         exercised.add(Invariant::NoLostUpdate, self.final_reads.reads);
         if level == Level::STRICT_SERIALIZABLE {
@@ -239,7 +239,7 @@ pub(super) fn check_bank(history: &TransactionHistory, level: Level) -> Transact
     let found = found
         .filter(|violations| !violations.is_empty() || level == Level::SNAPSHOT_ISOLATION)
         .ok_or(Reason::NothingTested);
-    let mut verdict = conclude(level, found, Exercised::default());
+    let mut verdict = conclude(level, found, ExerciseCounts::default());
     verdict.figures.decided_by =
         Some("by totals and balances alone, which proves no isolation level");
     verdict
@@ -305,7 +305,7 @@ fn violation(proof: Proof, key: u32, more: u64) -> Violation<Transaction> {
     }
 }
 
-fn conclude(level: Level, found: StageResult, exercised: Exercised) -> TransactionVerdict {
+fn conclude(level: Level, found: StageResult, exercised: ExerciseCounts) -> TransactionVerdict {
     let (outcome, violations, unknown) = match found {
         Ok(violations) if violations.is_empty() => (Outcome::Valid, violations, Vec::new()),
         Ok(violations) => (Outcome::Violated, violations, Vec::new()),

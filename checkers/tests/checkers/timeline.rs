@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use sibcheck_checkers::{
     Claim, History, Outcome, Violation,
-    explanation::{Moment, What},
+    explanation::{Moment, MomentKind},
     format::{read_history, write_history},
 };
 
@@ -139,7 +139,7 @@ fn each_kind_of_fault_has_its_words() {
         let entry = timeline
             .moments
             .iter()
-            .find(|moment| moment.what == What::Fault(0));
+            .find(|moment| moment.what == MomentKind::Fault(0));
         let entry = entry.unwrap_or_else(|| panic!("{fault} is not told"));
         assert_eq!(entry.text, words);
     }

@@ -10,7 +10,7 @@ use std::{
 use sibcheck_checkers::{
     AnyJudged, Invariant, Judged, Object, Outcome, Verdict, collections,
     history::{Action, History, OpId, Status},
-    judged::Operation,
+    judged::OperationSummary,
     transactions,
     verdict::{Reason, Unknown},
 };
@@ -173,7 +173,7 @@ impl CheckedRun {
     }
 
     /// The operations of the history, final reads included.
-    pub fn operations(&self) -> impl Iterator<Item = Operation<'_>> {
+    pub fn operations(&self) -> impl Iterator<Item = OperationSummary<'_>> {
         OpId::all(self.history.operations()).map(|op| self.history.operation(op))
     }
 

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use sibcheck_checkers::{Outcome, history::Status, judged::Operation, verdict::Exercised};
+use sibcheck_checkers::{
+    Outcome, history::Status, judged::OperationSummary, verdict::ExerciseCounts,
+};
 use sibcheck_simulator::{
     facts::Fact,
     plans::Plan,
@@ -37,7 +39,7 @@ pub struct Tally {
     /// Writes that were in flight during a partition.
     pub writes_during_partition: u64,
     /// How often each invariant had something to test.
-    pub exercised: Exercised,
+    pub exercised: ExerciseCounts,
     /// Inconclusive runs by reason.
     pub unknown: BTreeMap<String, u64>,
     /// What this machine could not do in any run, even in one that is not counted otherwise.
@@ -221,7 +223,7 @@ impl Tally {
             count.affected += affected;
             if let (FaultName::Partition, Some(began)) = (fault.what.name(), effects.began) {
                 let ended = effects.ended.unwrap_or(run.record.healed);
-                let in_flight = |operation: &Operation<'_>| {
+                let in_flight = |operation: &OperationSummary<'_>| {
                     let completed = operation.completed;
                     operation.is_write
                         && operation.invoked <= ended.0

@@ -12,7 +12,7 @@ use crate::{
 };
 use sibcheck_checkers::{
     AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict, by_claim::ByClaim,
-    explanation::Moment, judged::Violated,
+    explanation::Moment, judged::ViolationRef,
 };
 use sibcheck_simulator::protocol::{Compared, Difference};
 use std::sync::Arc;
@@ -158,7 +158,7 @@ fn levels(levels: Option<Levels>) -> impl Iterator<Item = Property> {
 }
 
 /// A violation as text: a sentence, the operations that prove it, and their relations.
-fn describe(violation: &Violated<'_>) -> String {
+fn describe(violation: &ViolationRef<'_>) -> String {
     let explanation = violation.explanation();
     let timeline = violation.timeline();
     let mut lines = vec![explanation.to_string()];
@@ -174,7 +174,7 @@ fn describe(violation: &Violated<'_>) -> String {
 fn invariants(
     promise: Promise,
     tests: impl Iterator<Item = (Invariant, u64)>,
-    found: Option<&[Violated<'_>]>,
+    found: Option<&[ViolationRef<'_>]>,
 ) -> Vec<TestCase> {
     let of = |(invariant, times): (Invariant, u64)| {
         let name = invariant.name();

@@ -15,7 +15,7 @@ use crate::{
         Action, Actions, ClockPool, Content, Data, Name, OpId, Operation, Read, ReportedClock,
         Sibling, Siblings, Sources, Status, TimeNs, Value, Version, Write,
     },
-    interned::Interned,
+    interned::NameTables,
 };
 
 #[cfg(test)]
@@ -60,7 +60,7 @@ impl Default for SiblingParserState {
 pub(super) fn operation(
     text: &[u8],
     expected: u64,
-    names: &mut Interned,
+    names: &mut NameTables,
     state: &mut SiblingParserState,
 ) -> Option<Operation> {
     state.lines += 1;
@@ -131,7 +131,7 @@ impl<'t, A: Actions> Fields<'t, A> {
     }
 
     /// The operation, whose node is number 0 if it names none.
-    pub(super) fn operation(self, names: &mut Interned) -> Operation<A> {
+    pub(super) fn operation(self, names: &mut NameTables) -> Operation<A> {
         Operation {
             client: names.clients.number(self.client),
             node: self.node.map_or(0, |node| names.nodes.number(node)),

@@ -14,7 +14,7 @@ use super::{SiblingParserState, operation};
 use crate::{
     format::{Names, lines::OperationLine, text::Lines},
     history::{OpId, Operation},
-    interned::Interned,
+    interned::NameTables,
 };
 
 /// One of the plain texts in most cases, otherwise one of the others.
@@ -309,9 +309,9 @@ fn count(of: &Cell<u32>) {
 struct BothParsers {
     state: SiblingParserState,
     /// The names found by reading as for a file: with the fast parser where possible.
-    names: Interned,
+    names: NameTables,
     /// The names found by reading with the full definition.
-    defined: Interned,
+    defined: NameTables,
 }
 
 impl BothParsers {

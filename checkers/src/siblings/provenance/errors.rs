@@ -9,7 +9,7 @@ pub enum HistoryError {
     /// More operations than can be numbered.
     #[error(
         "the history has {operations} operations, and there can be {} at most; split it by key",
-        OpId::MOST
+        OpId::MAX_COUNT
     )]
     TooLong {
         /// The number of operations.

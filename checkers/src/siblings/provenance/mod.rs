@@ -201,7 +201,7 @@ struct LastOfClient {
 
 impl<'h> Provenance<'h> {
     pub(crate) fn of(history: &'h History) -> Result<Self, HistoryError> {
-        if history.operations.len() > OpId::MOST {
+        if history.operations.len() > OpId::MAX_COUNT {
             let operations = history.operations.len();
             return Err(HistoryError::TooLong { operations });
         }

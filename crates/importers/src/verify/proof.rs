@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, io::BufReader};
 
-use sibcheck_checkers::{explanation::What, raw_json::Raw, shown};
+use sibcheck_checkers::{explanation::MomentKind, raw_json::Raw, shown};
 
 use super::{Input, files, nemesis, reading::Reading};
 use crate::import::{
@@ -23,7 +23,7 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
     };
     let mut steps = Vec::new();
     for moment in checked.timeline(checked.lead()).moments {
-        if let What::Operation(op) = moment.what
+        if let MomentKind::Operation(op) = moment.what
             && let Some(lines) = reading.places.lines_of(checked, op)
         {
             steps.push((moment.label, lines));

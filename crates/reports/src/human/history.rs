@@ -3,7 +3,8 @@
 use std::fmt::{self, Write};
 
 use sibcheck_checkers::{
-    AnyJudged, ObjectModel, Outcome, explanation::What, judged::Violated, shown, verdict::Reason,
+    AnyJudged, ObjectModel, Outcome, explanation::MomentKind, judged::ViolationRef, shown,
+    verdict::Reason,
 };
 
 use crate::levels::{self, Levels};
@@ -111,7 +112,7 @@ pub(super) fn write_violations(
 /// The violation that a report leads with, and the others.
 pub(super) fn lead_and_others(
     checked: &dyn AnyJudged,
-) -> Option<(Violated<'_>, Vec<Violated<'_>>)> {
+) -> Option<(ViolationRef<'_>, Vec<ViolationRef<'_>>)> {
     let mut violations = checked.violations();
     let lead = (!violations.is_empty()).then(|| violations.remove(checked.lead()))?;
     Some((lead, violations))
@@ -133,7 +134,7 @@ impl From<String> for Paragraph {
 
 /// A violation in paragraphs: its headline, details, and steps if it `has_steps`.
 pub(super) fn paragraphs(
-    violation: &Violated<'_>,
+    violation: &ViolationRef<'_>,
     has_steps: bool,
     width: usize,
 ) -> Vec<Paragraph> {
@@ -158,7 +159,7 @@ pub(super) fn paragraphs(
 }
 
 /// The violated invariant, with the key if there are several: `dominance (key k1)`.
-fn invariant(violation: &Violated<'_>) -> String {
+fn invariant(violation: &ViolationRef<'_>) -> String {
     if violation.is_of_a_key() {
         format!(
             "{} (key {})",
@@ -171,11 +172,11 @@ fn invariant(violation: &Violated<'_>) -> String {
 }
 
 /// The operations of the proof, the faults between them and their relations, a paragraph each.
-fn steps(violation: &Violated<'_>, width: usize) -> Vec<Paragraph> {
+fn steps(violation: &ViolationRef<'_>, width: usize) -> Vec<Paragraph> {
     let timeline = violation.timeline();
     let moments = timeline.moments.iter().map(|moment| Paragraph {
         text: wrapped(&moment.line(), "    ", "       ", width),
-        is_fault: matches!(moment.what, What::Fault(_)),
+        is_fault: matches!(moment.what, MomentKind::Fault(_)),
     });
     let mut paragraphs: Vec<_> = moments.collect();
     if !timeline.links.is_empty() {
@@ -199,8 +200,8 @@ impl Others {
     pub(super) fn write(
         self,
         out: &mut String,
-        lead: &Violated<'_>,
-        others: &[Violated<'_>],
+        lead: &ViolationRef<'_>,
+        others: &[ViolationRef<'_>],
         width: usize,
     ) -> fmt::Result {
         if self == Self::Number {

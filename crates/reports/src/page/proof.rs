@@ -9,8 +9,8 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::Situations;
 use sibcheck_checkers::{
-    AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::What,
-    judged::Violated,
+    AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::MomentKind,
+    judged::ViolationRef,
 };
 
 use crate::{
@@ -151,8 +151,8 @@ fn steps(
                 th scope="col" { "Request" } th scope="col" { "Response" } th scope="col" { "It should" }
             } }
             tbody { @for (step, moment) in timeline.moments.iter().enumerate() {
-                @match (&moment.what, picture.bars.iter().find(|bar| moment.what == What::Operation(bar.op))) {
-                    (What::Operation(_), Some(bar)) => {
+                @match (&moment.what, picture.bars.iter().find(|bar| moment.what == MomentKind::Operation(bar.op))) {
+                    (MomentKind::Operation(_), Some(bar)) => {
                         tr id={ (name) "-" (bar.number.unwrap_or(0)) } class=[bar.expected.as_ref().map(|_| "wrong")]
                             data-find=(moment.text) {
                             th scope="row" { (link(step, &moment.label)) }
@@ -166,7 +166,7 @@ fn steps(
                             td { @if let Some(expected) = &bar.expected { (expected) } }
                         }
                     }
-                    (What::LeftOut(_), _) => tr { td colspan="6" { (moment.text) } },
+                    (MomentKind::LeftOut(_), _) => tr { td colspan="6" { (moment.text) } },
                     _ => tr.fault data-find=(moment.text) {
                         th scope="row" { (link(step, &moment.label)) }
                         td colspan="5" { (moment.text) }
@@ -223,7 +223,7 @@ fn origins(checked: &dyn AnyJudged, trace: &Trace) -> Markup {
 
 fn others(
     checked: &dyn AnyJudged,
-    violations: &[Violated<'_>],
+    violations: &[ViolationRef<'_>],
     run: &RunTrace,
     at: usize,
 ) -> Markup {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sibcheck_base::numbers::count;
 use sibcheck_checkers::{
     AnyJudged,
-    explanation::What,
+    explanation::MomentKind,
     history::{self, FaultKind, Party, TimeNs},
 };
 
@@ -118,12 +118,12 @@ pub(super) fn of<'j>(
         let moments = checked.timeline(at).moments.into_iter();
         return moments
             .filter_map(|moment| match moment.what {
-                What::Fault(at) => Some(DrawnFault {
+                MomentKind::Fault(at) => Some(DrawnFault {
                     fault: checked.faults().get(at)?,
                     label: moment.label,
                     text: moment.text,
                 }),
-                What::Operation(_) | What::LeftOut(_) => None,
+                MomentKind::Operation(_) | MomentKind::LeftOut(_) => None,
             })
             .collect();
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
-    explanation::What,
+    explanation::MomentKind,
     history::{Action, Clock, OpId, Party, TimeNs},
     shown,
     verdict::{Difference, SiblingFinding},
@@ -37,8 +37,8 @@ impl Steps {
         if let Some(at) = violation {
             let moments = checked.timeline(at).moments;
             proof.extend(moments.iter().filter_map(|moment| match moment.what {
-                What::Operation(op) => Some(op),
-                What::Fault(_) | What::LeftOut(_) => None,
+                MomentKind::Operation(op) => Some(op),
+                MomentKind::Fault(_) | MomentKind::LeftOut(_) => None,
             }));
             expected.extend(checked.expected(at));
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyJudged,
-    explanation::What,
+    explanation::MomentKind,
     history::{FaultKind, FaultRecord, Name, OpId, TimeNs},
 };
 
@@ -92,7 +92,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[TimelineRow]) -> Vec<PlacedRow> {
     let number = |op| {
         moments
             .iter()
-            .find(|moment| moment.what == What::Operation(op))?
+            .find(|moment| moment.what == MomentKind::Operation(op))?
             .label
             .parse()
             .ok()
@@ -110,7 +110,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[TimelineRow]) -> Vec<PlacedRow> {
             )
         };
         match moment.what {
-            What::Operation(op) => {
+            MomentKind::Operation(op) => {
                 let operation = checked.operation(op);
                 let client = checked.clients()[operation.client as usize].as_str();
                 let [request, response] = checked.exchange(op, &number);
@@ -131,7 +131,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[TimelineRow]) -> Vec<PlacedRow> {
                     .map(|at| row(at, client, format!("→ {response}{wrong}")));
                 placed.extend(end.map(|row| beside_message(traced, FROM, row)));
             }
-            What::Fault(index) => {
+            MomentKind::Fault(index) => {
                 let fault = &checked.faults()[index];
                 // A fault that began before the previous step shows at the next message that it hit.
                 let mut times = [fault.began]
@@ -150,7 +150,7 @@ fn steps(checked: &dyn AnyJudged, traced: &[TimelineRow]) -> Vec<PlacedRow> {
                     },
                 ));
             }
-            What::LeftOut(_) => {}
+            MomentKind::LeftOut(_) => {}
         }
     }
     placed

@@ -3,7 +3,7 @@
 use sibcheck_checkers::{
     collections::{Action, Call, CollectionOperation},
     history::{Data, NAMELESS, Status},
-    interned::Interned,
+    interned::NameTables,
     raw_json::Raw,
 };
 
@@ -12,7 +12,7 @@ use crate::import::pairing::{self, Operations};
 /// Operations and the names that they refer to.
 #[derive(Default)]
 pub(crate) struct Calls {
-    pub(crate) names: Interned,
+    pub(crate) names: NameTables,
     pub(crate) operations: Vec<CollectionOperation>,
 }
 

@@ -7,7 +7,7 @@ use sibcheck_checkers::{
         Action, Clock, Data, Header, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
         Sibling, Sources, Status, Tombstones, Value, Version, Write,
     },
-    interned::Interned,
+    interned::NameTables,
     raw_json::Raw,
     shown,
 };
@@ -30,7 +30,7 @@ use crate::import::{
 struct SiblingHistoryBuilder {
     /// Whether `1.0` is `1`.
     exact: bool,
-    names: Interned,
+    names: NameTables,
     clocks: Clocks,
     operations: Vec<Operation>,
     /// What each operation sent and what it was answered.
