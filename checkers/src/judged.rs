@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
-    explanation::{Explanation, Moment, Timeline, last_moments, told_operations},
+    explanation::{Explanation, Moment, Timeline, last_moments, proof_steps},
     history::{self, Action, FaultRecord, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
@@ -150,7 +150,7 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     /// The request of an operation, and its answer. Other operations are referred to by their numbers if they
     /// have any.
     fn exchange(&self, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
-        let told = self.told(&[op]).pop();
+        let told = self.steps(&[op]).pop();
         [told.map_or(String::new(), |step| step.text), String::new()]
     }
 
@@ -198,7 +198,7 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn operation(&self, op: OpId) -> OperationSummary<'_>;
 
     /// The given operations as reports list them, in the given order.
-    fn told(&self, operations: &[OpId]) -> Vec<ProofStep>;
+    fn steps(&self, operations: &[OpId]) -> Vec<ProofStep>;
 
     /// So many of the last operations, and the faults among and after them.
     fn last_moments(&self, most: usize) -> Vec<Moment>;
@@ -417,8 +417,8 @@ impl<A: Object> AnyJudged for Judged<A> {
         }
     }
 
-    fn told(&self, operations: &[OpId]) -> Vec<ProofStep> {
-        told_operations(&self.history, operations)
+    fn steps(&self, operations: &[OpId]) -> Vec<ProofStep> {
+        proof_steps(&self.history, operations)
     }
 
     fn last_moments(&self, most: usize) -> Vec<Moment> {

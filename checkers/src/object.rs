@@ -125,7 +125,7 @@ pub trait Object: Judgeable {
     }
 
     /// An operation as part of a sentence: `the write of "a" by c1 at n2`.
-    fn told(history: &History<Self>, op: OpId) -> String;
+    fn describe(history: &History<Self>, op: OpId) -> String;
 
     /// The request of an operation and its answer: `read → ok ["a"]`.
     fn step(history: &History<Self>, op: OpId, numbers: Numbers<'_>) -> String;

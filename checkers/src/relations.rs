@@ -47,7 +47,7 @@ impl Relation {
     }
 
     /// The relation between two steps with these numbers, in a few words.
-    pub fn told(self, from: usize, to: usize) -> String {
+    pub fn describe(self, from: usize, to: usize) -> String {
         match self {
             Self::Visibility => format!("step {to} read what step {from} wrote"),
             Self::Context => format!("step {to} has the context of step {from}"),

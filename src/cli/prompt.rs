@@ -6,7 +6,7 @@ use rustyline::{
     Config, Context, Editor, Helper, completion::Completer, error::ReadlineError,
     highlight::Highlighter, hint::Hinter, history::MemHistory, validate::Validator,
 };
-use sibcheck_checkers::{history::Name, shown};
+use sibcheck_checkers::{display, history::Name};
 use sibcheck_demo::{Playable, SteppedCluster};
 use sibcheck_simulator::nodes::node_name;
 
@@ -132,7 +132,7 @@ impl Completions {
         // Names that need quotes are not offered.
         let given = given
             .map(Name::as_str)
-            .filter(|name| shown::key(name) == *name && shell_words::quote(name) == *name);
+            .filter(|name| display::key(name) == *name && shell_words::quote(name) == *name);
         let options = N::OPTIONS.iter().copied();
         let mut others: Vec<String> = nodes
             .chain(given.chain(options).map(str::to_owned))

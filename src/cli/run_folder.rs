@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::outside::{self, Outside};
-use sibcheck_checkers::{Claim, Outcome, shown, transactions::Level};
+use sibcheck_checkers::{Claim, Outcome, display, transactions::Level};
 use sibcheck_importers::import::{DeclaredObject, Remark, edn_to_json};
 use sibcheck_results::{HistoryVerdicts, Verification};
 
@@ -194,7 +194,7 @@ fn why_differs(verification: &Verification, theirs: Outcome, results: &Json) -> 
     let remark = |kind| verification.source.as_ref()?.remark(kind);
     let has_nulls = remark(Remark::NULLS).is_some();
     let initial = remark(Remark::INITIAL).and_then(|remark| remark.values.first());
-    let initial = initial.filter(|value| !value.is_null()).map(shown::value);
+    let initial = initial.filter(|value| !value.is_null()).map(display::value);
     let failed = failed_checkers(results).map(|name| Outside(name).to_string());
     let failed: Vec<String> = failed.collect();
     match (&verification.found, verification.found.outcome(), initial) {

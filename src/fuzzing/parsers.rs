@@ -93,7 +93,7 @@ fn options(parser: u8, flags: u8) -> Options<'static> {
     options.import.initial = has(0).then(|| 0.into());
     options.import.null_is_unknown = has(1);
     options.import.keyed = has(2).then(|| has(3));
-    options.import.tombstones = has(4).then_some(Tombstones::Shown);
+    options.import.tombstones = has(4).then_some(Tombstones::Visible);
     options.explains = has(6);
     if has(7) {
         options.fields.extend(

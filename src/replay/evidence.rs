@@ -139,7 +139,7 @@ fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
         (None, None) => return "the history has the same operations as the saved one".to_owned(),
     };
     let line = |checked: &dyn AnyJudged, operation: Option<&SavedOperation>| {
-        let step = operation.and_then(|operation| checked.told(&[operation.id]).pop());
+        let step = operation.and_then(|operation| checked.steps(&[operation.id]).pop());
         step.map_or_else(|| "no such operation".to_owned(), |step| step.text)
     };
     let number = old.or(new).map_or(0, |operation| operation.id.at());

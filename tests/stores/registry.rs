@@ -122,7 +122,7 @@ impl Object for Forking {
     fn explain(_: &History<Self>, _: &Violation<Self>) -> Explanation {
         FindingKind::ALL[0].explain("two readers disagree")
     }
-    fn told(_: &History<Self>, _: OpId) -> String {
+    fn describe(_: &History<Self>, _: OpId) -> String {
         String::new()
     }
     fn step(_: &History<Self>, _: OpId, _: Numbers<'_>) -> String {

@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::{Call, CollectionFinding, CollectionHistory};
-use crate::{history::OpId, shown};
+use crate::{display, history::OpId};
 
 /// The most elements of a list that are shown because the finding names them.
 const MAX_NAMED: usize = 3;
@@ -15,7 +15,7 @@ pub(super) fn response(
     op: OpId,
 ) -> Option<String> {
     let action = &history.operations[op.at()].action;
-    if !shown::is_long(&action.response.text()) {
+    if !display::is_long(&action.response.text()) {
         return None;
     }
     let (offset, element) = named(history, finding);
@@ -46,7 +46,7 @@ pub(super) fn response(
             let logs = logs.iter().filter_map(|(key, log)| {
                 Some(format!(
                     "{}:{}",
-                    shown::value(&Json::from(key.as_str())),
+                    display::value(&Json::from(key.as_str())),
                     excerpt(log.as_array()?)
                 ))
             });
@@ -91,7 +91,7 @@ fn around(list: &[Json], named: &[usize]) -> String {
     let mut parts = Vec::new();
     for (at, element) in list.iter().enumerate() {
         if is_included(at) {
-            parts.push(shown::value(element));
+            parts.push(display::value(element));
         } else if at == 0 || is_included(at - 1) {
             parts.push("…".to_owned());
         }

@@ -1,21 +1,21 @@
 //! What the answers of echoes, ids, sets, counters and logs should have been, in a few words beside each.
 
 use super::{CollectionFinding, CollectionHistory};
-use crate::{history::OpId, shown};
+use crate::{display, history::OpId};
 
 /// What the answers that prove a finding should have been, by operation: what follows "it should".
 pub(super) fn expected(
     history: &CollectionHistory,
     finding: &CollectionFinding,
 ) -> Vec<(OpId, String)> {
-    let requested = |op: OpId| shown::value(&history.operations[op.at()].action.request);
-    let returned = |op: OpId| shown::value(&history.operations[op.at()].action.response);
+    let requested = |op: OpId| display::value(&history.operations[op.at()].action.request);
+    let returned = |op: OpId| display::value(&history.operations[op.at()].action.response);
     let (op, expectation) = match *finding {
         CollectionFinding::Altered { op } => (op, format!("be {}", requested(op))),
         CollectionFinding::GivenTwice { ops: [_, second] } => (second, "be another id".to_owned()),
         CollectionFinding::FromNowhere {
             op, ref element, ..
-        } => (op, format!("not have {}", shown::value(element))),
+        } => (op, format!("not have {}", display::value(element))),
         CollectionFinding::Repeated { op, write, sent } => {
             let times = if sent == 1 { "once" } else { "less often" };
             (op, format!("have {} {times}", requested(write)))

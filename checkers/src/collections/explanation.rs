@@ -9,11 +9,11 @@ use super::{
 };
 use crate::{
     claim::{Claim, Promise},
+    display,
     explanation::{Explanation, moment},
     history::{OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::{Link, precedes},
-    shown,
     verdict::Invariant,
 };
 
@@ -84,7 +84,7 @@ impl Object for Action {
         super::findings::explain(history, violation)
     }
 
-    fn told(history: &CollectionHistory, op: OpId) -> String {
+    fn describe(history: &CollectionHistory, op: OpId) -> String {
         describe(history, op)
     }
 
@@ -120,7 +120,7 @@ impl Object for Action {
             ..
         } = &operation.action;
         let value = |data| {
-            let value = shown::value(data);
+            let value = display::value(data);
             format!(" {value}")
         };
         let request_text = if request.is_null() && *call != Call::Echo {

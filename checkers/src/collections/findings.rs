@@ -2,9 +2,9 @@
 
 use super::{Action, Call, CollectionFinding, CollectionHistory, CollectionViolation, Model};
 use crate::{
+    display,
     explanation::{Explanation, kinds, moment},
     history::{Data, OpId, Status},
-    shown,
     verdict::Invariant,
 };
 
@@ -157,7 +157,7 @@ impl Explainer<'_> {
 
     /// An element that was returned although nobody had sent it by then.
     fn unexplained(&self, op: OpId, element: &Data, sent: Option<OpId>) -> Explanation {
-        let returned = format!("{} returned {}", self.name(op), shown::value(element));
+        let returned = format!("{} returned {}", self.name(op), display::value(element));
         let Some(sent) = sent else {
             return kinds::GARBAGE_READ.explain(format!("{returned}, which nobody had sent"));
         };
@@ -229,7 +229,7 @@ impl Explainer<'_> {
         } else {
             format!(
                 "{}'s {call}{node}",
-                shown::client(self.0.client_name(operation.client))
+                display::client(self.0.client_name(operation.client))
             )
         }
     }
@@ -237,11 +237,11 @@ impl Explainer<'_> {
     /// `broadcast of 7`
     fn request(&self, op: OpId) -> String {
         let action = &self.0.operations[op.at()].action;
-        format!("{} of {}", action.call, shown::value(&action.request))
+        format!("{} of {}", action.call, display::value(&action.request))
     }
 
     fn returned(&self, op: OpId) -> String {
-        shown::value(&self.0.operations[op.at()].action.response)
+        display::value(&self.0.operations[op.at()].action.response)
     }
 }
 
@@ -253,9 +253,9 @@ pub(super) fn describe(history: &CollectionHistory, op: OpId) -> String {
         // Other tools do not always record where a poll was to begin.
         Call::Poll if super::fields(request).next().is_none() => String::new(),
         _ if request.is_null() => String::new(),
-        _ => format!(" of {}", shown::value(request)),
+        _ => format!(" of {}", display::value(request)),
     };
-    let client = shown::client(history.client_name(operation.client));
+    let client = display::client(history.client_name(operation.client));
     let node = history.nodes.get(operation.node as usize);
     let node = node.map_or(String::new(), |node| format!(" at {node}"));
     let when = moment(history.header.clock, operation.invoked);

@@ -18,6 +18,7 @@ use std::{
 use serde_json::{Value as Json, json};
 
 use crate::{
+    display,
     history::{
         Action, Clock, Data, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
         Sibling, Status, Version, Write,
@@ -25,7 +26,6 @@ use crate::{
     object::{Numbers, Object},
     object_model::ObjectModel,
     relations::Link,
-    shown,
     verdict::{ProofStep, Verdict, Violation},
 };
 
@@ -76,7 +76,7 @@ impl<A: Object> Verdict<A> {
 }
 
 /// The given operations as reports list them, in the given order.
-pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> Vec<ProofStep> {
+pub fn proof_steps<A: Object>(history: &History<A>, operations: &[OpId]) -> Vec<ProofStep> {
     let describer = Describer::new(history);
     operations.iter().map(|op| describer.step(*op)).collect()
 }
@@ -102,7 +102,7 @@ impl<A: Object> Violation<A> {
 
     /// The operations of the evidence, in the order of their invocation.
     pub fn steps(&self, history: &History<A>) -> Vec<ProofStep> {
-        told_operations(history, &self.evidence)
+        proof_steps(history, &self.evidence)
     }
 
     /// The violation as JSON, with names.
@@ -190,7 +190,7 @@ impl<'h, A: Object> Describer<'h, A> {
     /// `c1 at n2`
     fn who(&self, id: OpId) -> String {
         let op = &self.history.operations[id.at()];
-        let client = shown::client(self.history.client_name(op.client));
+        let client = display::client(self.history.client_name(op.client));
         match self.named_node(id) {
             Some(node) => format!("{client} at {node}"),
             None => client,
@@ -295,7 +295,7 @@ impl Describer<'_> {
     }
 
     fn key(&self, id: OpId) -> Cow<'_, str> {
-        shown::key(self.history.keys[self.op(id).key as usize].as_str())
+        display::key(self.history.keys[self.op(id).key as usize].as_str())
     }
 
     /// `the final read by c1 at n2`. Other reads are identified by the time that their step begins
@@ -309,7 +309,7 @@ impl Describer<'_> {
     }
 
     fn client(&self, id: OpId) -> String {
-        shown::client(&self.history.clients[self.op(id).client as usize])
+        display::client(&self.history.clients[self.op(id).client as usize])
     }
 
     fn is_delete(&self, id: OpId) -> bool {
@@ -323,7 +323,7 @@ impl Describer<'_> {
                 format!("{}'s delete", self.client(id))
             }
             Action::Write(write) => {
-                let value = shown::value(&write.value.data);
+                let value = display::value(&write.value.data);
                 let others = self
                     .writes_of(id, &write.value.data)
                     .filter(|other| *other != id);
@@ -353,7 +353,7 @@ impl Describer<'_> {
         if self.is_delete(id) {
             return format!("the delete by {}", self.who(id));
         }
-        let value = shown::value(&self.op(id).write().value.data);
+        let value = display::value(&self.op(id).write().value.data);
         format!("the write of {value} by {}", self.who(id))
     }
 
@@ -364,7 +364,7 @@ impl Describer<'_> {
                 .writes_of(read, &sibling.value.data)
                 .find(|write| self.op(*write).write().value.tag == sibling.value.tag)
                 .map_or_else(
-                    || shown::value(&sibling.value.data),
+                    || display::value(&sibling.value.data),
                     |write| self.value(write),
                 ),
             None => "nothing".to_owned(),

@@ -2,9 +2,9 @@
 
 use super::{Describer, Explanation, counted, kinds};
 use crate::{
+    display,
     history::OpId,
     object_model::ObjectModel,
-    shown,
     verdict::{Difference, SiblingFinding, ThinAir},
 };
 
@@ -440,7 +440,7 @@ impl Describer<'_> {
                 self.who(write),
                 self.key(write)
             )
-        } else if shown::is_beginning(&returned, &written) {
+        } else if display::is_beginning(&returned, &written) {
             format!("It is only the beginning of what {} wrote", self.who(write))
         } else {
             format!(

@@ -6,10 +6,10 @@ use super::{Describer, Explanation};
 use crate::history::Clock;
 use crate::{
     claim::Promise,
+    display,
     history::{Action, History, OpId},
     object::{Numbers, Object},
     relations::Link,
-    shown,
     siblings::{HistoryError, Scarcity, situations::Situation},
     verdict::{Invariant, Verdict, Violation},
 };
@@ -42,7 +42,7 @@ impl Object for Action {
     }
 
     fn explain(history: &History, violation: &Violation) -> Explanation {
-        let key = shown::key(history.key_name(violation.key).as_str());
+        let key = display::key(history.key_name(violation.key).as_str());
         Describer::with_evidence(history, &violation.evidence).explain(&violation.finding, &key)
     }
 
@@ -50,7 +50,7 @@ impl Object for Action {
         crate::siblings::report_order::harm(&verdict.violations)
     }
 
-    fn told(history: &History, op: OpId) -> String {
+    fn describe(history: &History, op: OpId) -> String {
         match history.operations[op.at()].action {
             Self::Write(_) => Describer::new(history).described_write(op),
             Self::Read(_) => Describer::new(history).read(op),

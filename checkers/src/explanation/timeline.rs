@@ -139,7 +139,7 @@ impl<A: Object> Violation<A> {
         let links = self.links(history).into_iter().filter_map(|link| {
             let from = number(listed, link.from)?;
             let to = number(listed, link.to)?;
-            (link.relation != Relation::Context).then(|| link.relation.told(from, to))
+            (link.relation != Relation::Context).then(|| link.relation.describe(from, to))
         });
         links.collect::<Vec<_>>().join("; ")
     }

@@ -3,9 +3,9 @@
 use serde_json::{Value as Json, json};
 
 use crate::{
+    display,
     history::History,
     object::Object,
-    shown,
     verdict::{Reason, Unknown},
 };
 
@@ -13,12 +13,12 @@ impl Unknown {
     /// One sentence: what was not tested, and why.
     pub fn sentence<A: Object>(&self, history: &History<A>) -> String {
         let key = self.key.map_or("the history".into(), |key| {
-            shown::key(history.key_name(key).as_str())
+            display::key(history.key_name(key).as_str())
         });
         match self.reason {
             Reason::NothingTested => A::why_nothing_was_tested(history).to_owned(),
             Reason::NoFinalRead { write, left_out } => {
-                let write = A::told(history, write);
+                let write = A::describe(history, write);
                 match left_out {
                     None if self.key.is_none() => {
                         format!("no final read followed {write}, so a lost update would not show")
@@ -28,7 +28,7 @@ impl Unknown {
                     ),
                     Some(read) => format!(
                         "{} followed {write}, but its response is itself invalid, so a lost update would not show",
-                        A::told(history, read)
+                        A::describe(history, read)
                     ),
                 }
             }

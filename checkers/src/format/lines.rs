@@ -550,7 +550,7 @@ macro_rules! word {
 word!(Status, "ok" => Status::Ok, "fail" => Status::Fail, "info" => Status::Info);
 word!(
     Tombstones,
-    "shown" => Tombstones::Shown,
+    "shown" => Tombstones::Visible,
     "hidden" => Tombstones::Hidden,
     "reaped" => Tombstones::Reaped
 );

@@ -173,7 +173,7 @@ pub struct Header {
 pub enum Tombstones {
     /// A deleted sibling is returned, marked as a tombstone.
     #[default]
-    Shown,
+    Visible,
     /// A deleted sibling is left out: a read's visible set is then known only as an interval.
     Hidden,
     /// A deleted sibling is returned as a tombstone until the store removes the tombstone. A
@@ -189,7 +189,7 @@ impl Tombstones {
     /// Whether reads ever return tombstones, so that each one must identify its delete.
     pub const fn are_returned(self) -> bool {
         match self {
-            Self::Shown | Self::Reaped => true,
+            Self::Visible | Self::Reaped => true,
             Self::Hidden => false,
         }
     }
@@ -197,7 +197,7 @@ impl Tombstones {
     /// Whether a read may leave out the tombstone of a delete that its replica holds or held.
     pub const fn may_be_left_out(self) -> bool {
         match self {
-            Self::Shown => false,
+            Self::Visible => false,
             Self::Hidden | Self::Reaped => true,
         }
     }

@@ -4,7 +4,7 @@ use super::{
     history::{Action, OpId, RegisterHistory},
     verdict::{RegisterFinding, RegisterViolation},
 };
-use crate::{relations::precedes, shown};
+use crate::{display, relations::precedes};
 
 /// What the answers that prove a violation should have been, by operation: what follows "it should".
 pub(super) fn expected(
@@ -12,7 +12,7 @@ pub(super) fn expected(
     violation: &RegisterViolation,
 ) -> Vec<(OpId, String)> {
     let not = |op: OpId| format!("not find {}", history.observed(op));
-    let value = |id| shown::value(history.value(id));
+    let value = |id| display::value(history.value(id));
     let (op, expectation) = match violation.finding.what {
         RegisterFinding::NeverWritten { op, value: id, .. } => {
             (op, format!("not find {}", value(id)))
@@ -70,5 +70,5 @@ fn left_by(history: &RegisterHistory, op: OpId) -> Option<String> {
         } => value,
         Action::CompareAndSet { swapped: false, .. } | Action::Append(_) => return None,
     };
-    Some(shown::value(history.value(value)))
+    Some(display::value(history.value(value)))
 }

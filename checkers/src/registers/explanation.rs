@@ -12,10 +12,10 @@ use super::{
 };
 use crate::{
     claim::{Claim, Promise},
+    display,
     explanation::{Explanation, moment},
     object::{Numbers, Object},
     relations::{Link, Relation, precedes},
-    shown,
     sorting::Order,
     verdict::{Invariant, Outcome},
 };
@@ -75,7 +75,7 @@ impl Object for Action {
         super::findings::explain(history, violation)
     }
 
-    fn told(history: &RegisterHistory, op: OpId) -> String {
+    fn describe(history: &RegisterHistory, op: OpId) -> String {
         history.describe(op)
     }
 
@@ -204,7 +204,7 @@ impl RegisterHistory {
             Action::Read(Some(value))
             | Action::CompareAndSet {
                 expected: value, ..
-            } => shown::value(self.value(value)),
+            } => display::value(self.value(value)),
             Action::Read(None) | Action::Write(_) | Action::Append(_) => "its value".to_owned(),
         }
     }
@@ -212,14 +212,14 @@ impl RegisterHistory {
     /// An operation as part of a sentence: `the read of 3 by c1 at 5 ns`.
     pub(super) fn describe(&self, op: OpId) -> String {
         let operation = &self.operations[op.at()];
-        let client = shown::client(self.client_name(operation.client));
+        let client = display::client(self.client_name(operation.client));
         let when = moment(self.header.clock, operation.invoked);
         format!("the {} by {client} {when}", self.request(operation))
     }
 
     /// `write of "a"`
     pub(super) fn request(&self, operation: &RegisterOperation) -> String {
-        let value = |id| shown::value(self.value(id));
+        let value = |id| display::value(self.value(id));
         match operation.action {
             Action::Read(None) => "read".to_owned(),
             Action::Read(Some(returned)) => format!("read of {}", value(returned)),
@@ -235,7 +235,7 @@ impl RegisterHistory {
     /// `read`, `ok 3`
     fn request_and_response(&self, op: OpId) -> [String; 2] {
         let operation = &self.operations[op.at()];
-        let value = |id| shown::value(self.value(id));
+        let value = |id| display::value(self.value(id));
         let request = match operation.action {
             Action::Read(_) => "read".to_owned(),
             Action::Write(written) if self.value(written).is_null() => "delete".to_owned(),

@@ -5,14 +5,14 @@ use super::{
     verdict::{RegisterFinding, RegisterViolation, Start},
 };
 use crate::{
+    display,
     explanation::{Explanation, kinds, time},
     relations::precedes,
-    shown,
 };
 
 /// Explains a violation.
 pub(super) fn explain(history: &RegisterHistory, violation: &RegisterViolation) -> Explanation {
-    let key = shown::key(history.key_name(violation.key).as_str());
+    let key = display::key(history.key_name(violation.key).as_str());
     Explainer {
         history,
         violation,
@@ -190,7 +190,7 @@ impl Explainer<'_> {
             Action::Write(written) | Action::CompareAndSet { new: written, .. } => {
                 write.key == read.key
                     && read.completed.is_none_or(|ended| write.invoked <= ended)
-                    && shown::is_beginning(history.value(value), history.value(written))
+                    && display::is_beginning(history.value(value), history.value(written))
             }
             _ => false,
         };
@@ -293,7 +293,7 @@ impl Explainer<'_> {
     }
 
     fn client(&self, op: OpId) -> String {
-        shown::client(self.history.client_name(self.op(op).client))
+        display::client(self.history.client_name(self.op(op).client))
     }
 
     /// `c1 at n2`
@@ -312,7 +312,7 @@ impl Explainer<'_> {
     fn value(&self, value: ValueId) -> String {
         match self.history.value(value) {
             value if value.is_null() => "no value".to_owned(),
-            value => shown::value(value),
+            value => display::value(value),
         }
     }
 

@@ -6,8 +6,8 @@ use super::{
     witness::Register,
 };
 use crate::{
+    display,
     linearize::{Budget, MAX_STALLED_STEPS, SearchEnd},
-    shown,
 };
 
 /// The steps that a search may take besides [`STEPS_PER_OPERATION`].
@@ -49,7 +49,7 @@ impl LongestOrder {
         let mut tail = Vec::new();
         register.replay(&found, |op, value| {
             left -= 1;
-            tail.extend((left < last).then(|| (op, value.map(shown::value).unwrap_or_default())));
+            tail.extend((left < last).then(|| (op, value.map(display::value).unwrap_or_default())));
         });
         Self {
             last: tail,

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Exchange, ModelError, SequentialHistory};
 use crate::{
-    Claim, Invariant, Promise,
+    Claim, Invariant, Promise, display,
     ending::{Ending, Rejection},
     explanation::{Explanation, kinds, moment},
     history::{OpId, Operation, Status},
@@ -15,7 +15,6 @@ use crate::{
     outside::Outside,
     raw_json::Raw,
     relations::Link,
-    shown,
     verdict::{Judgeable, Verdict, Violation},
 };
 
@@ -63,9 +62,9 @@ impl Exchange {
 /// A value as the file has it, unless it spans lines there.
 fn on_one_line(value: Raw<'_>) -> String {
     if value.0.contains(['\n', '\r']) {
-        shown::value(&value.to_json())
+        display::value(&value.to_json())
     } else {
-        shown::value(&value.0)
+        display::value(&value.0)
     }
 }
 
@@ -80,7 +79,7 @@ pub(super) fn request_and_response(operation: &Operation<Exchange>) -> [String; 
     } = &operation.action;
     let words = |text: &str, known: &str| {
         if line.is_none() {
-            return vec![shown::value(&text)];
+            return vec![display::value(&text)];
         }
         let mut fields: Vec<_> = Raw(text)
             .fields()
@@ -100,9 +99,9 @@ pub(super) fn request_and_response(operation: &Operation<Exchange>) -> [String; 
         });
         fields.dedup_by(|one, other| one.0.eq_ignore_ascii_case(&other.0));
         let words = fields.iter().take(8).map(|(name, value)| match &**name {
-            "f" => Outside(&shown::value(&value.as_name())).to_string(),
+            "f" => Outside(&display::value(&value.as_name())).to_string(),
             "value" => on_one_line(*value),
-            _ => format!("{}={}", shown::key(name), on_one_line(*value)),
+            _ => format!("{}={}", display::key(name), on_one_line(*value)),
         });
         words.collect()
     };
@@ -148,7 +147,7 @@ impl Object for Exchange {
 
     fn explain(_: &SequentialHistory, violation: &Violation<Self>) -> Explanation {
         let DeadEnd { length, state, .. } = &violation.finding;
-        let state = shown::value(state);
+        let state = display::value(state);
         let plural = if *length == 1 { "" } else { "s" };
         kinds::NOT_LINEARIZABLE.explain(format!("the longest valid order has {length} operation{plural}, and none can follow in its state, {state}"))
     }
@@ -163,7 +162,7 @@ impl Object for Exchange {
         let order = finding
             .order
             .iter()
-            .map(|(op, state)| format!("after step {}: {}", step(op), shown::value(state)));
+            .map(|(op, state)| format!("after step {}: {}", step(op), display::value(state)));
         let refused = finding
             .refused
             .iter()
@@ -183,7 +182,7 @@ impl Object for Exchange {
             .collect()
     }
 
-    fn told(history: &SequentialHistory, op: OpId) -> String {
+    fn describe(history: &SequentialHistory, op: OpId) -> String {
         request_and_response(&history.operations[op.at()]).join(" → ")
     }
 
@@ -191,7 +190,7 @@ impl Object for Exchange {
         let end = history.operations[op.at()]
             .completed
             .map(|end| format!(" {}", moment(history.header.clock, end)));
-        Self::told(history, op) + &end.unwrap_or_default()
+        Self::describe(history, op) + &end.unwrap_or_default()
     }
 
     fn exchange(history: &SequentialHistory, op: OpId, _: Numbers<'_>) -> [String; 2] {

@@ -15,9 +15,9 @@ use crate::{
         history::{Action as Call, CollectionHistory, field},
         transactions::returned,
     },
+    display,
     history::{self, Actions, Operation, Status},
     registers::{self, history::Action},
-    shown,
 };
 
 /// The field of a recorded result that holds a response with other micro-operations than its request.
@@ -165,7 +165,7 @@ pub fn check_registers(
         if let Some(value) = written {
             let json = &tables.values[value as usize];
             if value == tables.initial && !json.is_null() {
-                return Err(NotTransactions::WrittenInitial(shown::value(json)));
+                return Err(NotTransactions::WrittenInitial(display::value(json)));
             }
             builder.write(key, text(value).as_deref().unwrap_or("null"))?;
         }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::Interface;
-use crate::shown;
+use crate::display;
 
 /// A region in a response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,14 +26,14 @@ impl Region {
 
     /// `region 2 ["g", "m")`, safe to print.
     fn describe(&self) -> String {
-        let bound = |key: &String| shown::value(&Json::from(key.as_str()));
+        let bound = |key: &String| display::value(&Json::from(key.as_str()));
         let range = self
             .range
             .as_ref()
             .map(|(start, end)| format!(" [{}, {})", bound(start), bound(end)));
         format!(
             "region {}{}",
-            shown::key(&self.id),
+            display::key(&self.id),
             range.unwrap_or_default()
         )
     }
@@ -125,7 +125,7 @@ impl Details {
                 .map(|regions| format!("listed {}", list(regions))),
             self.split
                 .as_ref()
-                .map(|key| format!("asked for a split at {}", shown::key(key))),
+                .map(|key| format!("asked for a split at {}", display::key(key))),
             self.gc.then(|| "asked for garbage collection".to_owned()),
         ];
         parts.into_iter().flatten()

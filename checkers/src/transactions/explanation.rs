@@ -8,9 +8,9 @@ use super::{
 };
 use crate::{
     claim::Claim,
+    display,
     explanation::{Explanation, FindingKind, kinds},
     history::{OpId, Status},
-    shown,
     verdict::Violation,
 };
 
@@ -25,7 +25,7 @@ fn steps(history: &TransactionHistory, op: OpId) -> &[MicroOp] {
 }
 
 fn key(history: &TransactionHistory, key: u32) -> String {
-    let name = shown::key(history.key_name(key).as_str());
+    let name = display::key(history.key_name(key).as_str());
     // A bare number would look like a value.
     let prefix = if name.parse::<i64>().is_ok() {
         "key "

@@ -10,8 +10,8 @@ use serde_json::Value as Json;
 
 use super::{details::Details, level::Level};
 use crate::{
+    display,
     history::{self, Actions, Name},
-    shown,
 };
 
 /// A history of transactions. Those of a client are listed in the order in which it made them.
@@ -154,7 +154,7 @@ impl Tables {
     pub(super) fn version_text(&self, version: u32) -> String {
         match self.values[version as usize] {
             Scalar::Integer(integer) => integer.to_string(),
-            Scalar::Other(_) => shown::value(&self.json(version)),
+            Scalar::Other(_) => display::value(&self.json(version)),
             Scalar::Deleted => "nil".to_owned(),
         }
     }

@@ -76,7 +76,7 @@ impl Object for Transaction {
         Some(explanation::cycle(history, violation))
     }
 
-    fn told(history: &TransactionHistory, op: OpId) -> String {
+    fn describe(history: &TransactionHistory, op: OpId) -> String {
         let client = history.client_name(history.operations[op.at()].client);
         format!("transaction {op} of {client}")
     }

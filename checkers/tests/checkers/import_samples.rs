@@ -251,7 +251,7 @@ fn tombstones_are_hidden_unless_declared_otherwise() {
     assert!(has_remark(&assumed, "tombstones", ""));
     for tombstones in Tombstones::ALL {
         let right = match tombstones {
-            Tombstones::Shown => VIOLATED,
+            Tombstones::Visible => VIOLATED,
             Tombstones::Hidden | Tombstones::Reaped => VALID,
         };
         let options = &Options {

@@ -112,7 +112,7 @@ fn make(mistake: Mistake, history: &mut History) -> bool {
 fn every_mistake_is_found_in_every_model_and_tombstone_mode() {
     let mut missed = BTreeSet::new();
     for replica in [false, true] {
-        for tombstones in [Tombstones::Shown, Tombstones::Hidden, Tombstones::Reaped] {
+        for tombstones in [Tombstones::Visible, Tombstones::Hidden, Tombstones::Reaped] {
             for mistake in [
                 Mistake::LosesWrites,
                 Mistake::IgnoresDeletes,

@@ -1,7 +1,7 @@
 //! Why a step of the demo cannot be done.
 
 use sibcheck_campaign::RunError;
-use sibcheck_checkers::shown;
+use sibcheck_checkers::display;
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{plans::PlanError, simulation::Nanos};
 use sibcheck_stores::{Key, Store};
@@ -31,7 +31,7 @@ pub enum Refusal {
     Awake(Actor),
     /// The client still waits for an answer.
     #[error(
-        "{} still waits for an answer: let time pass with step, or ask as another client", shown::key(.0.as_str())
+        "{} still waits for an answer: let time pass with step, or ask as another client", display::key(.0.as_str())
     )]
     Waits(Key),
     /// The node was told to leave already.

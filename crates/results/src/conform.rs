@@ -92,7 +92,7 @@ impl DemandRun {
             (Some(Denied::Refused(op)), _) => (op, "was refused"),
             (Some(Denied::Unanswered(op)), _) => (op, "got no definite response"),
         };
-        let steps = history.told(&[op]);
+        let steps = history.steps(&[op]);
         let operation = steps.first().map_or("", |step| step.text.as_str());
         format!("an operation {what}: {operation}")
     }

@@ -238,7 +238,7 @@ impl Arguments {
         options.outcomes.clone_from(&self.outcomes);
         options.import.keyed = is_yes(self.keyed);
         options.import.tombstones = self.tombstones.map(|tombstones| match tombstones {
-            TombstoneMode::Returned => Tombstones::Shown,
+            TombstoneMode::Returned => Tombstones::Visible,
             TombstoneMode::Hidden => Tombstones::Hidden,
             TombstoneMode::Reaped => Tombstones::Reaped,
         });

@@ -19,7 +19,7 @@ use jaq_std::{
     input::{HasInputs, Inputs, RcIter},
 };
 use sibcheck_base::{files, outside::Outside};
-use sibcheck_checkers::shown;
+use sibcheck_checkers::display;
 use sibcheck_importers::import;
 
 use super::{
@@ -153,7 +153,7 @@ impl Filter {
                 located(
                     code,
                     name,
-                    &format!("undefined {} {}", kind.as_str(), shown::value(name)),
+                    &format!("undefined {} {}", kind.as_str(), display::value(name)),
                 )
             })?;
         Ok(Self {

@@ -47,9 +47,9 @@ impl Dice {
 pub(crate) fn tombstones(dice: &mut Dice) -> Tombstones {
     [
         Tombstones::Hidden,
-        Tombstones::Shown,
+        Tombstones::Visible,
         Tombstones::Reaped,
-        Tombstones::Shown,
+        Tombstones::Visible,
     ][dice.roll(4)]
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 use sibcheck_campaign::{CheckedRun, check_run};
-use sibcheck_checkers::{history, shown};
+use sibcheck_checkers::{display, history};
 use sibcheck_simulator::{
     nodes::{InProcess, Nodes, Serves, node_name},
     plans::{Act, Plan, Step},
@@ -461,8 +461,8 @@ pub(super) fn value(plan: &mut Plan, text: &str) -> u32 {
 /// A value in a sentence: a text as it is, if it is a plain word.
 pub(super) fn value_text(value: &Json) -> String {
     match value {
-        Json::String(text) => shown::key(text).into_owned(),
-        other => shown::value(other),
+        Json::String(text) => display::key(text).into_owned(),
+        other => display::value(other),
     }
 }
 

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use sibcheck_checkers::{
+    display,
     history::{Action, Name, Read, ReportedClock, Sibling, Status, Version, Write},
-    shown,
 };
 use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::dynamo::DynamoInspection;
@@ -145,12 +145,12 @@ pub(super) fn owners(play: &Play, key: &str) -> String {
     if owners.is_empty() {
         return format!(
             "all nodes are down, so none can tell who owns {}",
-            shown::key(key)
+            display::key(key)
         );
     }
     format!(
         "{} is owned by {}: a read waits for {} of them, a write for {}",
-        shown::key(key),
+        display::key(key),
         listed(owners),
         quorums.reads,
         quorums.writes
@@ -190,7 +190,7 @@ fn hears(groups: &[Vec<u32>], node: u32) -> Option<String> {
 /// The siblings of a key on each node.
 pub(super) fn siblings(play: &Play, key: &str, width: usize) -> String {
     let owners = play.owners(key);
-    let mut text = line(&format!("{} on each node:", shown::key(key)), width);
+    let mut text = line(&format!("{} on each node:", display::key(key)), width);
     let mut without = Vec::new();
     for (node, found) in (0..).zip(play.inspected(key)) {
         let owner = owners.contains(&node);

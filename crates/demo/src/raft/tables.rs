@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
-use sibcheck_checkers::shown;
+use sibcheck_checkers::display;
 use sibcheck_reports::words::wrapped;
 use sibcheck_simulator::nodes::node_name;
 use sibcheck_stores::{
@@ -34,7 +34,7 @@ pub(super) fn table_row(columns: &str, text: &str, width: usize) -> String {
 
 /// What each node does, how far its log goes, and what it has of a key.
 pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
-    let name = key.map(shown::key).unwrap_or_default();
+    let name = key.map(display::key).unwrap_or_default();
     let mut text = table_row("  node role        term   log committed", &name, width);
     for (node, found) in (0..).zip(play.inspected(key.unwrap_or_default())) {
         let name = node_name(node).to_string();
@@ -222,7 +222,7 @@ fn content(
     else {
         return "no-op: its leader begins the term".to_owned();
     };
-    let key = shown::key(key.as_str());
+    let key = display::key(key.as_str());
     let what = match act.on_register() {
         Some(RegisterAct::Write(value)) => format!("write {key} {}", value_text(value)),
         Some(RegisterAct::CompareAndSet { from, to }) => {

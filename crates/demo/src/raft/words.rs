@@ -1,7 +1,7 @@
 //! Describes requests and their answers in words.
 
 use sibcheck_base::numbers::count;
-use sibcheck_checkers::{history::Status, registers::history::Action, shown};
+use sibcheck_checkers::{display, history::Status, registers::history::Action};
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, node_name},
     simulation::Nanos,
@@ -125,7 +125,7 @@ fn described(play: &Play, operation: &RegisterOperation) -> String {
         value.filter(|value| !value.is_null()).map(value_text)
     };
     let key = play.keys().get(operation.key as usize);
-    let key = key.map_or_else(String::new, |key| shown::key(key.as_str()).into_owned());
+    let key = key.map_or_else(String::new, |key| display::key(key.as_str()).into_owned());
     let (what, result) = match operation.action {
         Action::Read(found) => (
             format!("read {key}"),

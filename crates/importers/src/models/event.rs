@@ -8,10 +8,10 @@ use std::{
 
 use compact_str::{CompactString, ToCompactString};
 use sibcheck_checkers::{
+    display,
     ending::{Ending, Rejection},
     history::TimeNs,
     raw_json::Raw,
-    shown,
 };
 
 use super::{
@@ -48,7 +48,7 @@ pub(super) fn integer(raw: Raw<'_>) -> Result<i128, String> {
     value(raw).trim_matches('"').parse().map_err(|_| {
         format!(
             "expected an integer, found {}",
-            shown::value(&raw.to_json())
+            display::value(&raw.to_json())
         )
     })
 }

@@ -3,10 +3,10 @@
 use std::{collections::BTreeSet, fmt::Display};
 
 use sibcheck_checkers::{
+    display,
     history::Operation,
     raw_json::Raw,
     sequential::{Exchange, SequentialHistory},
-    shown,
 };
 
 use super::{
@@ -84,7 +84,7 @@ impl Examples {
                     .role
                     .filter(|role| *role != Role::Function && path.is_read[side].get())?;
                 (event.peek(side, role)?.0.text == path.text)
-                    .then(|| format!(", {role} {}", shown::value(&value.to_json())))
+                    .then(|| format!(", {role} {}", display::value(&value.to_json())))
             });
             parts.collect::<String>()
         });

@@ -86,7 +86,7 @@ impl Options<'_> {
                 Flag::Revisions(yes) => all.import.revisions = Some(yes),
                 Flag::ShowsTombstones(yes) => {
                     let tombstones = if yes {
-                        Tombstones::Shown
+                        Tombstones::Visible
                     } else {
                         Tombstones::Hidden
                     };

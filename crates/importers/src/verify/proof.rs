@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, io::BufReader};
 
-use sibcheck_checkers::{explanation::MomentKind, raw_json::Raw, shown};
+use sibcheck_checkers::{display, explanation::MomentKind, raw_json::Raw};
 
 use super::{Input, files, nemesis, reading::Reading};
 use crate::import::{
@@ -56,7 +56,7 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
             Some(format!(
                 "{} {}",
                 Outside(name),
-                shown::value(&Raw(&value).to_json())
+                display::value(&Raw(&value).to_json())
             ))
         };
         let ignored: Vec<_> = unused.iter().filter_map(field).collect();

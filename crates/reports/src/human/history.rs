@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use sibcheck_checkers::{
-    AnyJudged, ObjectModel, Outcome, explanation::MomentKind, judged::ViolationRef, shown,
+    AnyJudged, ObjectModel, Outcome, display, explanation::MomentKind, judged::ViolationRef,
     verdict::Reason,
 };
 
@@ -164,7 +164,7 @@ fn invariant(violation: &ViolationRef<'_>) -> String {
         format!(
             "{} (key {})",
             violation.anomaly,
-            shown::key(violation.key.as_str())
+            display::key(violation.key.as_str())
         )
     } else {
         violation.anomaly.to_string()

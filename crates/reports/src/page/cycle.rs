@@ -1,7 +1,9 @@
 //! Draws a cycle of transactions: one below the other, each arrow with its dependency and key, and the last arrow back up.
 
 use maud::{Markup, html};
-use sibcheck_checkers::{AnyJudged, Object as _, history::OpId, shown, transactions::Transaction};
+use sibcheck_checkers::{
+    AnyJudged, Object as _, display, history::OpId, transactions::Transaction,
+};
 
 use super::diagram::short;
 
@@ -55,7 +57,7 @@ pub(super) fn cycle(checked: &dyn AnyJudged, at: usize, name: &str) -> Option<Ma
                         path d={ "M" (middle) " " (bottom) (way) } marker-end={ "url(#" (marker) ")" } {}
                         text.beside x=(middle + 10) y=(bottom + GAP / 2 + 4) {
                             (edge.dependency.name())
-                            @if let Some(key) = edge.key { " on key " (short(&shown::key(checked.keys()[key as usize].as_str()), LINE / 2)) }
+                            @if let Some(key) = edge.key { " on key " (short(&display::key(checked.keys()[key as usize].as_str()), LINE / 2)) }
                         }
                     }
                 }

@@ -79,7 +79,7 @@ const MIN_RESPONSES: u64 = 20;
 pub(super) fn latencies(checked: &dyn AnyJudged) -> Markup {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
     let first = checked
-        .told(&OpId::all(checked.operations().min(1)).collect::<Vec<_>>())
+        .steps(&OpId::all(checked.operations().min(1)).collect::<Vec<_>>())
         .pop();
     let in_time = first.is_some_and(|step| step.clock == Clock::Nanoseconds);
     let operations = OpId::all(checked.operations()).map(|op| checked.operation(op));

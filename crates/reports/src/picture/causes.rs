@@ -25,7 +25,7 @@ pub use sibcheck_checkers::relations::Relation as Reason;
 impl Relation {
     /// The relation in a few words, as in `3 read what 1 wrote`.
     pub fn describe(&self) -> String {
-        self.reason.told(self.from, self.to)
+        self.reason.describe(self.from, self.to)
     }
 }
 

@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyJudged, display,
     history::{Name, TimeNs},
-    shown,
 };
 
 use super::{steps::Steps, trace::MAX_LINES};
@@ -81,7 +80,7 @@ impl States {
                         begin
                     };
                     let key =
-                        (is_key && drawn.len() > 1).then(|| format!("{}: ", shown::key(part)));
+                        (is_key && drawn.len() > 1).then(|| format!("{}: ", display::key(part)));
                     let line: &mut String =
                         latest.entry((change.ns.max(from), node, part)).or_default();
                     // A value that is overwritten in the instant in which it is written must still show.

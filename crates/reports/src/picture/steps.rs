@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyJudged, display,
     explanation::MomentKind,
     history::{Action, Clock, OpId, Party, TimeNs},
-    shown,
     verdict::{Difference, SiblingFinding},
 };
 
@@ -51,7 +50,7 @@ impl Steps {
         drawn.extend(violation.map_or_else(Vec::new, |at| differing(checked, at)));
         drawn.extend(other_writes(checked, &proof));
         let drawn: Vec<OpId> = drawn.into_iter().collect();
-        let clock = checked.told(&drawn[..drawn.len().min(1)]).pop();
+        let clock = checked.steps(&drawn[..drawn.len().min(1)]).pop();
         Self {
             clock: clock.map_or(Clock::Nanoseconds, |step| step.clock),
             span: span(checked, &drawn),
@@ -91,7 +90,7 @@ impl Steps {
                 response,
                 status: operation.status,
                 expected: self.expected.get(&op).cloned(),
-                key: key.map(|key| shown::key(key.as_str()).into_owned()),
+                key: key.map(|key| display::key(key.as_str()).into_owned()),
             })
         };
         self.drawn.iter().filter_map(bar).collect()

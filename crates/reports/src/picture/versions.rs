@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 
 use sibcheck_checkers::{
-    AnyJudged, Judged,
+    AnyJudged, Judged, display,
     history::{Action, Name, OpId, Operation, ReportedClock, Sibling, Status, Version, Write},
     object_model::ObjectModel,
-    shown,
 };
 
 /// The most versions that are drawn.
@@ -109,7 +108,7 @@ impl Versions {
         let may_be_replaced = |at: usize| all > writes.len() || is_replaced(at);
         let stored = writes_and_places.map(|(at, op)| stored(siblings, *op, may_be_replaced(at)));
         Some(Self {
-            key: shown::key(history.key_name(key).as_str()).into_owned(),
+            key: display::key(history.key_name(key).as_str()).into_owned(),
             replaced: replaced.collect(),
             disagreement: disagreement(checked, key, &writes),
             stored: stored.collect(),
@@ -125,7 +124,7 @@ fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> StoredVersion {
     let client = history.client_name(operation.client);
     let (value, version) = match written(siblings, op) {
         Some(write) if write.tombstone => ("delete".to_owned(), write.version.as_ref()),
-        Some(write) => (shown::value(&write.value.data), write.version.as_ref()),
+        Some(write) => (display::value(&write.value.data), write.version.as_ref()),
         None => (String::new(), None),
     };
     let returned_by = |read: &Operation| match &read.action {

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged, collections,
+    AnyJudged, collections, display,
     history::{Name, OpId, Party, TimeNs},
-    shown,
 };
 
 use super::trace::{Fate, Trace, TraceMessage};
@@ -133,7 +132,7 @@ impl Way {
             (name(node), to.map(|message| message.fate).collect())
         };
         Some(Self {
-            value: shown::value(&value),
+            value: display::value(&value),
             first: name(operation.node),
             at: operation.invoked,
             missed: missed.map(fates).collect(),

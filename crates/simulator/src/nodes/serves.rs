@@ -2,8 +2,8 @@
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
+    display,
     history::{Read, Tombstones},
-    shown,
 };
 use sibcheck_stores::{
     Key, NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest, SiblingAnswer,
@@ -78,7 +78,7 @@ where
             tombstones: if N::reaps(nodes) {
                 Tombstones::Reaped
             } else {
-                Tombstones::Shown
+                Tombstones::Visible
             },
             ..ClientBehaviour::default()
         }
@@ -109,7 +109,7 @@ where
         for (key, response) in self.local_reads() {
             if let SiblingAnswer::Siblings { siblings, .. } = response {
                 let values = siblings.iter().map(|sibling| match sibling.value.position {
-                    Some(_) => shown::value(&recorder.values.recorded(sibling.value).data),
+                    Some(_) => display::value(&recorder.values.recorded(sibling.value).data),
                     None => "tombstone".to_owned(),
                 });
                 let mut values: Vec<String> = values.collect();

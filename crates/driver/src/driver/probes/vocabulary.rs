@@ -18,7 +18,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_checkers::{numbers::make_numbers_exact, shown};
+use sibcheck_checkers::{display, numbers::make_numbers_exact};
 use sibcheck_simulator::{
     plans::{Kind, Table},
     protocol::ErrorCode,
@@ -495,12 +495,12 @@ fn check_returned<W: Workload>(returned: &[Json], value: &Json) -> Result<(), St
         [] | [Json::Null] => Err(LOST.to_owned()),
         [one] => Err(format!(
             "returned {} as {}",
-            shown::value(value),
-            shown::value(one)
+            display::value(value),
+            display::value(one)
         )),
         several => Err(format!(
             "returned {} as {} siblings",
-            shown::value(value),
+            display::value(value),
             several.len()
         )),
     }

@@ -5,7 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
-use sibcheck_checkers::{raw_json::Raw, shown};
+use sibcheck_checkers::{display, raw_json::Raw};
 
 use super::{
     outcome::{self, EventKind},
@@ -66,7 +66,7 @@ impl Misfits {
             .and_then(|least| least.clone())
         {
             return refuse(
-                format!("the status {} is not known", shown::value(&status)),
+                format!("the status {} is not known", display::value(&status)),
                 "say what it means, as in --outcome ok=PATH=TEXT or --outcome rejected=PATH=TEXT",
             );
         }

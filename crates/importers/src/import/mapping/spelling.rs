@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers::{history::Name, raw_json::Raw, shown};
+use sibcheck_checkers::{display, history::Name, raw_json::Raw};
 
 use crate::import::Remark;
 use sibcheck_base::outside::Outside;
@@ -79,7 +79,7 @@ impl Spellings {
         let text = format!(
             "keys that are written in several ways, as a number, a text or a keyword, are each taken for one: {}, of which the first is {}",
             self.alike.len(),
-            shown::key(names.get(first as usize)?.as_str())
+            display::key(names.get(first as usize)?.as_str())
         );
         Some(Remark::note("alike_keys", text))
     }

@@ -1,6 +1,6 @@
 //! Checks the output of a filter. Every name in it was chosen for sibcheck, so an unknown one is a mistake.
 
-use sibcheck_checkers::{raw_json::Raw, shown};
+use sibcheck_checkers::{display, raw_json::Raw};
 
 use super::{
     columns::Column,
@@ -35,7 +35,7 @@ fn is_among(name: &str, names: &str) -> bool {
 
 /// The error for an unknown name, with the nearest known one if they are alike.
 fn unknown<'k>(what: &str, name: &str, known: impl IntoIterator<Item = &'k str>) -> String {
-    let name = shown::value(&Outside(name));
+    let name = display::value(&Outside(name));
     let similarity =
         |known: &&str| strsim::normalized_damerau_levenshtein(&plain(&name), &plain(known));
     let nearest = known

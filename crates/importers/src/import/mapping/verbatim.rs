@@ -287,7 +287,10 @@ pub(crate) fn interpret(operations: &mut Operations, are_pairs: bool) -> Sequent
             return Err(all.mismatched(
                 recorded,
                 recorded.completed,
-                &format!("to a {}", sibcheck_checkers::shown::value(&other.to_json())),
+                &format!(
+                    "to a {}",
+                    sibcheck_checkers::display::value(&other.to_json())
+                ),
             ));
         }
         let mut operation = all.timed(recorded, recorded.client, Exchange::default());

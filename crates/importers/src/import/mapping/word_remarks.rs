@@ -1,6 +1,6 @@
 //! Turns the unknown words of a file into remarks, with the options that would declare each.
 
-use sibcheck_checkers::{ending::Ending, raw_json::Raw, shown};
+use sibcheck_checkers::{display, ending::Ending, raw_json::Raw};
 
 use super::{
     layout::Layout,
@@ -101,7 +101,7 @@ fn remark(path: &str, text: &str, meaning: Meaning) -> Remark {
     };
     let text = format!(
         "a completion with {} in {} {effect}",
-        shown::value(&Outside(text)),
+        display::value(&Outside(text)),
         Outside(path)
     );
     let roles = OtherRoles {

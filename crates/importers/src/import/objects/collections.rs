@@ -15,10 +15,10 @@
 use serde_json::Value as Json;
 use sibcheck_checkers::{
     collections::{Call, CollectionHistory, Model, Tables},
+    display,
     ending::{Ending, Rejection},
     history::{Clock, Data, Header, Status},
     raw_json::Raw,
-    shown,
 };
 
 use super::{
@@ -274,7 +274,7 @@ impl Calls {
         }
         let wrong = |expected: &str, found: Option<Raw<'_>>| {
             let found = found.map_or("no field \"value\"".to_owned(), |found| {
-                shown::value(&found.to_json())
+                display::value(&found.to_json())
             });
             let problem = format!(
                 "expected {expected} that the {} returned, found {found}",
@@ -337,7 +337,7 @@ fn request(
 ) -> Result<Option<(Call, Data)>, BadEvent> {
     let wrong = |expected: &str| {
         let found = argument.map_or("no field \"value\"".to_owned(), |found| {
-            shown::value(&found.to_json())
+            display::value(&found.to_json())
         });
         let problem = format!(
             "expected {expected} as the value of this {}, found {found}",

@@ -9,12 +9,12 @@
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
+    display,
     ending::{Ending, Rejection},
     raw_json::Raw,
     registers::history::{
         Action, Clock, Interner, RegisterHistory, RegisterOperation, Status, Time, ValueId,
     },
-    shown,
 };
 
 use super::{initial, keys};
@@ -176,7 +176,7 @@ impl Registers {
         let initial = self.names.named(initial);
         let text = format!(
             "registers are taken to hold {} at first; --initial sets another value",
-            shown::value(initial)
+            display::value(initial)
         );
         notes.push(Remark {
             values: vec![initial.clone()],
@@ -409,7 +409,7 @@ impl Registers {
             line,
             problem: format!(
                 "this read returned {}, and only single values were written, so this is not a register but perhaps a set or a list",
-                shown::value(self.names.named(found))
+                display::value(self.names.named(found))
             ),
             remedy: "if the value is one field of this result, give --field output=PATH; for a set, name the function that adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
         })

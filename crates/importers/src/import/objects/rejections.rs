@@ -3,7 +3,7 @@
 //! If some operation writes that value, the rejection is a read of it. Any other may be the store's sign for a rejection, or the
 //! violation, so the user is asked.
 
-use sibcheck_checkers::{raw_json::Raw, shown};
+use sibcheck_checkers::{display, raw_json::Raw};
 
 use super::absent::is_word_for_none;
 use crate::import::{OutcomeWord, mapping::outcome::of_result};
@@ -27,7 +27,7 @@ pub(crate) fn remark_on_unwritten(result: Raw<'_>) -> Option<String> {
     is_open.then(|| {
         format!(
             "a rejected write has found {}, which no operation writes",
-            shown::value(&result.to_json())
+            display::value(&result.to_json())
         )
     })
 }

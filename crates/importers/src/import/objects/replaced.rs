@@ -10,10 +10,10 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
+    display,
     ending::{Ending, Rejection},
     history::Status,
     raw_json::Raw,
-    shown,
 };
 
 use super::{
@@ -253,7 +253,7 @@ impl Swaps<'_> {
                 continue;
             }
             if reports_rejections {
-                let [old, expected] = [old, expected].map(|value| shown::value(&value.to_json()));
+                let [old, expected] = [old, expected].map(|value| display::value(&value.to_json()));
                 let position = swap.completed;
                 let text = format!(
                     "the write in line {} expected {expected}, but replaced {old}",

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use sibcheck_checkers::{
+    display,
     history::{
         Action, Clock, Data, Header, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
         Sibling, Sources, Status, Tombstones, Value, Version, Write,
     },
     interned::NameTables,
     raw_json::Raw,
-    shown,
 };
 
 use super::provenance::{self, Clocks, Context, OperationContexts};
@@ -280,7 +280,7 @@ pub(crate) fn interpret(
     }
     let left_out = matched.unmatched;
     for (key, line) in &left_out {
-        let key = shown::key(names.keys.name(*key).as_str());
+        let key = display::key(names.keys.name(*key).as_str());
         let text = format!(
             "key {key} was not checked: the context in line {line} matches neither an earlier response nor a join of several"
         );
@@ -293,7 +293,7 @@ pub(crate) fn interpret(
     remarks.extend(gaps(&operations));
     let is_delete =
         |each: &Operation| matches!(&each.action, Action::Write(write) if write.tombstone);
-    let mut assumed = Tombstones::Shown;
+    let mut assumed = Tombstones::Visible;
     if settings.tombstones.is_none() && operations.iter().any(is_delete) {
         let text = "nothing says whether reads show tombstones, so the checks that need tombstones were skipped; if reads always show them, use --tombstones shown";
         remarks.push(Remark::limit("tombstones", text));

@@ -126,7 +126,7 @@ impl<'h> Naive<'h> {
     /// Whether a write is a delete whose tombstone a read may leave out.
     pub(super) fn hides(&self, id: usize) -> bool {
         let leaves_out = match self.history.header.tombstones {
-            Tombstones::Shown => false,
+            Tombstones::Visible => false,
             Tombstones::Hidden | Tombstones::Reaped => true,
         };
         leaves_out && self.write(id).is_some_and(|write| write.tombstone)

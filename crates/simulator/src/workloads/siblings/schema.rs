@@ -183,7 +183,7 @@ impl Schema {
         match &self.delete {
             Some(delete) if !self.tombstone_identifies(delete) => Tombstones::Hidden,
             Some(_) if self.read.reaped => Tombstones::Reaped,
-            Some(_) | None => Tombstones::Shown,
+            Some(_) | None => Tombstones::Visible,
         }
     }
 
