@@ -24,7 +24,7 @@ use sibcheck_campaign::{
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
-use sibcheck_checkers::{Anomaly, AnyJudged, Invariant, Outcome};
+use sibcheck_checkers::{Anomaly, AnyCheckedHistory, Invariant, Outcome};
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
@@ -425,7 +425,7 @@ impl SavedCase {
         let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {
             unreachable!("one claim was checked");
         };
-        let checked: Arc<dyn AnyJudged> = checked.into();
+        let checked: Arc<dyn AnyCheckedHistory> = checked.into();
         let expect = checked.header().expect.as_ref();
         let expected = expect.map(|expect| (expect.outcome, expect.invariants.as_slice()));
         Ok(compare(expected, &checked))
@@ -498,7 +498,7 @@ pub(crate) fn result_of_run(observed: &ObservedRun) -> CaseVerdict {
 /// The result of a history, whose file may expect a verdict.
 pub(crate) fn compare(
     expected: Option<(Outcome, &[Invariant])>,
-    checked: &Arc<dyn AnyJudged>,
+    checked: &Arc<dyn AnyCheckedHistory>,
 ) -> CaseVerdict {
     let violations = checked.violations();
     let violated: Vec<_> = violations

@@ -22,7 +22,7 @@ use sibcheck::{
     },
 };
 use sibcheck_checkers::{
-    Judged, Verdict,
+    CheckedHistory, Verdict,
     sequential::{self, Budget, Exchange, ModelError, Recording, Step},
 };
 use sibcheck_libraries::{
@@ -118,7 +118,7 @@ type OfNodes = (
     Version,
 );
 type OfClocks = (ClockError, DvvSet<Value>, VersionVector);
-type OfModels = (Verdict<Exchange>, Judged<Exchange>, ModelError);
+type OfModels = (Verdict<Exchange>, CheckedHistory<Exchange>, ModelError);
 
 fn of_siblings<V: StoredValue + MaybeTombstone, S: Stamp>(_: &Sibling<V, S>, _: &Siblings<V, S>) {}
 

@@ -8,7 +8,7 @@ use std::{fs, time::Instant};
 
 use sibcheck_checkers::{
     Outcome,
-    registers::{Budget, judge},
+    registers::{Budget, check},
 };
 use sibcheck_oracles::{
     SplitMix64,
@@ -76,7 +76,7 @@ fn main() {
         let before = now(start);
         let mut outcome = Outcome::Unknown;
         for _ in 0..times {
-            if let Ok(verdict) = judge(&history, Budget::default()) {
+            if let Ok(verdict) = check(&history, Budget::default()) {
                 outcome = verdict.outcome;
             }
         }

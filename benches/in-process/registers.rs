@@ -5,7 +5,7 @@ use std::hint::black_box;
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use sibcheck_checkers::{
     Outcome,
-    registers::{Budget, RegisterHistory, judge},
+    registers::{Budget, RegisterHistory, check},
 };
 use sibcheck_oracles::{
     SplitMix64,
@@ -44,7 +44,7 @@ fn registers(criterion: &mut Criterion) {
             let id = BenchmarkId::new(format!("{keys} keys"), operations);
             group.bench_with_input(id, &history, |bencher, history| {
                 bencher.iter(|| {
-                    let verdict = judge(black_box(history), Budget::default());
+                    let verdict = check(black_box(history), Budget::default());
                     assert!(verdict.is_ok_and(|verdict| verdict.outcome == Outcome::Valid));
                 });
             });
@@ -69,7 +69,7 @@ fn registers(criterion: &mut Criterion) {
             bencher.iter_batched(
                 || (),
                 |()| {
-                    let verdict = judge(black_box(&history), Budget::default());
+                    let verdict = check(black_box(&history), Budget::default());
                     assert!(verdict.is_ok_and(|verdict| verdict.outcome == Outcome::Violated));
                 },
                 BatchSize::PerIteration,

@@ -29,6 +29,7 @@
 mod anomaly;
 pub mod bounded;
 pub mod by_claim;
+pub mod checked_history;
 pub mod collections;
 pub mod display;
 pub mod ending;
@@ -38,7 +39,6 @@ pub mod format;
 pub mod history;
 pub mod index;
 pub mod interned;
-pub mod judged;
 mod linearize;
 pub mod numbers;
 pub mod object;
@@ -57,10 +57,10 @@ pub mod transactions;
 pub mod verdict;
 
 pub use anomaly::Anomaly;
+pub use checked_history::{AnyCheckedHistory, CheckedHistory};
 pub use claim::{Claim, Promise};
 pub use explanation::proof_steps;
 pub use history::History;
-pub use judged::{AnyJudged, Judged};
 pub use object::Object;
 pub use object_model::ObjectModel;
 pub use sibcheck_base::{claim, invariant, names, outside, sorting};

@@ -1,7 +1,7 @@
-//! Objects: the kinds of replicated data that can be judged, each by its own definitions.
+//! Objects: the kinds of replicated data that can be checked, each by its own definitions.
 //!
 //! An object is identified by the type of its actions. It defines what these are, how a history of
-//! them is judged, and how operations and violations are described. Everything else (names, times,
+//! them is checked, and how operations and violations are described. Everything else (names, times,
 //! faults, verdicts, timelines, JSON) is the same for all objects.
 
 use std::{
@@ -18,7 +18,7 @@ use crate::{
     history::{Clock, History, OpId, TimeNs},
     invariant::Invariant,
     relations::Link,
-    verdict::{Judgeable, Verdict, Violation},
+    verdict::{Checkable, Verdict, Violation},
 };
 
 /// The position of an operation in a numbered proof, by which other steps refer to it: `2` for the
@@ -26,8 +26,8 @@ use crate::{
 pub type Numbers<'n> = &'n dyn Fn(OpId) -> Option<usize>;
 
 /// A kind of replicated data, identified by the type of its actions.
-pub trait Object: Judgeable {
-    /// Why a history cannot be judged.
+pub trait Object: Checkable {
+    /// Why a history cannot be checked.
     type Error: Error + Send + Sync + 'static;
 
     /// The name in files and reports.
@@ -48,7 +48,7 @@ pub trait Object: Judgeable {
         claim.summary()
     }
 
-    /// The claim by which a history is judged that names none.
+    /// The claim against which a history is checked that names none.
     const USUAL_CLAIM: Claim = Claim::Eventual;
 
     /// Those of [`Object::INVARIANTS`] that are tested if this is promised.
@@ -81,7 +81,7 @@ pub trait Object: Judgeable {
     /// # Errors
     ///
     /// When the history contradicts itself.
-    fn judge(history: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Self::Error>;
+    fn check(history: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Self::Error>;
 
     /// The name of what a verdict is about, if the object has more claims than [`Claim`] can name.
     fn claim_name(verdict: &Verdict<Self>) -> &'static str {
@@ -166,7 +166,7 @@ pub trait Object: Judgeable {
     /// order.
     fn situations(history: &History<Self>, verdict: &Verdict<Self>) -> Vec<(&'static str, u64)>;
 
-    /// The strongest claims that a history keeps although it violates the one that it was judged by, as far as that is
+    /// The strongest claims that a history keeps although it violates the one that it was checked against, as far as that is
     /// known.
     fn keeps(_history: &History<Self>, _verdict: &Verdict<Self>) -> Vec<Claim> {
         Vec::new()

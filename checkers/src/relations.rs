@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::{
     history::{Action, Actions, History, OpId, Operation, Sibling, Status, Write},
     object_model::ObjectModel,
-    verdict::{Judgeable, SiblingFinding, Violation},
+    verdict::{Checkable, SiblingFinding, Violation},
 };
 
 /// Why one operation comes before another.
@@ -72,7 +72,7 @@ pub struct Link {
 /// last operations are used.
 pub(crate) const MAX_OPERATIONS: usize = 30;
 
-impl<A: Judgeable> Violation<A> {
+impl<A: Checkable> Violation<A> {
     /// The evidence that is listed one by one: all of it, or only the first and last operations if
     /// there are too many.
     pub(crate) fn listed_evidence(&self) -> Vec<OpId> {

@@ -19,21 +19,21 @@ pub use crate::{
 };
 
 /// Actions whose histories can be checked.
-pub trait Judgeable: Actions {
+pub trait Checkable: Actions {
     /// A finding: what is wrong, as data.
     type Finding: Clone + Debug + PartialEq + Serialize + Send + Sync;
     /// What a verdict counts besides the tests of each invariant.
     type Figures: Clone + Debug + Default + PartialEq + Send + Sync;
 }
 
-impl Judgeable for Action {
+impl Checkable for Action {
     type Finding = SiblingFinding;
     type Figures = Situations;
 }
 
 /// The verdict on one history. The object is a store of siblings unless `A` names another.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Verdict<A: Judgeable = Action> {
+pub struct Verdict<A: Checkable = Action> {
     /// The outcome.
     pub outcome: Outcome,
     /// The claim that was tested.
@@ -52,7 +52,7 @@ pub struct Verdict<A: Judgeable = Action> {
     pub figures: A::Figures,
 }
 
-impl<A: Judgeable> Verdict<A> {
+impl<A: Checkable> Verdict<A> {
     /// The promise that was tested.
     pub const fn promise(&self) -> Promise {
         Promise {
@@ -105,7 +105,7 @@ impl ExerciseCounts {
 
 /// A violated invariant and its proof.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Violation<A: Judgeable = Action> {
+pub struct Violation<A: Checkable = Action> {
     /// The violated invariant.
     pub invariant: Invariant,
     /// Index into [`crate::history::History::keys`].

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use sibcheck_campaign::{Purpose, Subject};
-use sibcheck_checkers::judged::ViolationRef;
+use sibcheck_checkers::checked_history::ViolationRef;
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{ByteChoices, Choices, Plan, Shape, generate},

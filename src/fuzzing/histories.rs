@@ -174,7 +174,7 @@ fn check_siblings(history: &sibcheck_checkers::History) {
 }
 
 fn check_registers(history: &RegisterHistory) {
-    let verdict = match registers::judge(history, BUDGET) {
+    let verdict = match registers::check(history, BUDGET) {
         Ok(verdict) => verdict,
         Err(error) => panic!("an importer made a history that makes no sense: {error}"),
     };
@@ -204,10 +204,10 @@ fn check_registers(history: &RegisterHistory) {
         );
     };
     let outcome = |history: &RegisterHistory| {
-        registers::judge(history, BUDGET).map(|verdict| verdict.outcome)
+        registers::check(history, BUDGET).map(|verdict| verdict.outcome)
     };
     if small {
-        let searched = registers::judge_by_search(history, BUDGET);
+        let searched = registers::check_by_search(history, BUDGET);
         same("by search", searched.map(|verdict| verdict.outcome));
         let mut reversed = history.clone();
         reversed.operations.reverse();

@@ -101,7 +101,7 @@ fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
     }
     match history {
         AnyHistory::Registers(history) => {
-            let verdict = registers::judge(&history, histories::BUDGET);
+            let verdict = registers::check(&history, histories::BUDGET);
             let verdict = verdict.expect("an importer makes histories that make sense");
             Some(verdict.outcome)
         }
@@ -111,7 +111,7 @@ fn outcome(file: &[u8], options: &Options) -> Option<Outcome> {
         }
         AnyHistory::Collections(history) => {
             for claim in [Claim::Eventual, Claim::Quorum] {
-                let _ = collections::judge(&history, claim.into());
+                let _ = collections::check(&history, claim.into());
             }
             None
         }

@@ -10,7 +10,7 @@ use arbitrary::{Arbitrary, Unstructured};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside;
 use sibcheck_checkers::{
-    Claim, History, Judged,
+    CheckedHistory, Claim, History,
     format::{AnyHistory, read_recorded},
     judge, registers, strongest,
 };
@@ -104,7 +104,7 @@ fn files(data: &[u8]) {
                     let verdict = judge(&history, Claim::Eventual).ok();
                     let history = Arc::new(history);
                     verdict.map(|verdict| {
-                        HistoryVerdicts::OneClaim(Box::new(Judged { history, verdict }))
+                        HistoryVerdicts::OneClaim(Box::new(CheckedHistory { history, verdict }))
                     })
                 }
                 AnyHistory::Collections(_) | AnyHistory::Transactions(_) => None,
@@ -139,9 +139,9 @@ fn files(data: &[u8]) {
 }
 
 fn check_registers(history: registers::RegisterHistory) -> Option<HistoryVerdicts> {
-    let verdict = registers::judge(&history, BUDGET).ok()?;
+    let verdict = registers::check(&history, BUDGET).ok()?;
     let history = Arc::new(history);
-    Some(HistoryVerdicts::OneClaim(Box::new(Judged {
+    Some(HistoryVerdicts::OneClaim(Box::new(CheckedHistory {
         history,
         verdict,
     })))
@@ -161,7 +161,7 @@ fn report(history: &History) {
                         assert_harmless_line(&moment.line());
                     }
                 }
-                let checked = Judged {
+                let checked = CheckedHistory {
                     history: Arc::new(history.clone()),
                     verdict,
                 };

@@ -9,7 +9,7 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::{outside, registry::lock, traceback};
 use sibcheck_campaign::ObservedRun;
-use sibcheck_checkers::{AnyJudged, history::OpId};
+use sibcheck_checkers::{AnyCheckedHistory, history::OpId};
 use sibcheck_reports::timeline;
 use sibcheck_results::{ReplayedRun, cases::CaseKind};
 use sibcheck_simulator::plans::Plan;
@@ -118,7 +118,7 @@ impl RunRecorder<'_> {
 }
 
 /// Says where a run first differs from the saved one. Clients are compared one by one, since a change may shift their times.
-fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
+fn first_difference(saved: &dyn AnyCheckedHistory, replayed: &dyn AnyCheckedHistory) -> String {
     let old = operations(saved);
     let new = operations(replayed);
     let differing = |same: fn(&SavedOperation, &SavedOperation) -> bool| {
@@ -138,7 +138,7 @@ fn first_difference(saved: &dyn AnyJudged, replayed: &dyn AnyJudged) -> String {
         (None, Some(pair)) => ("differs from the saved one only in its times, first", pair),
         (None, None) => return "the history has the same operations as the saved one".to_owned(),
     };
-    let line = |checked: &dyn AnyJudged, operation: Option<&SavedOperation>| {
+    let line = |checked: &dyn AnyCheckedHistory, operation: Option<&SavedOperation>| {
         let step = operation.and_then(|operation| checked.steps(&[operation.id]).pop());
         step.map_or_else(|| "no such operation".to_owned(), |step| step.text)
     };
@@ -159,7 +159,7 @@ struct SavedOperation {
 }
 
 /// The operations of a history, by their client and their position among those of that client.
-fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), SavedOperation> {
+fn operations(checked: &dyn AnyCheckedHistory) -> BTreeMap<(&str, usize), SavedOperation> {
     let mut file = Vec::new();
     // Writing to a vector cannot fail.
     let _ = checked.write_history(&mut file);
@@ -196,13 +196,13 @@ fn operations(checked: &dyn AnyJudged) -> BTreeMap<(&str, usize), SavedOperation
 mod tests {
     use serde_json::json;
     use sibcheck_checkers::{
-        Claim, Judged, collections,
+        CheckedHistory, Claim, collections,
         format::{AnyHistory, read_recorded},
     };
 
     use super::*;
 
-    fn reads(at: u64, is_final: bool, last: &[u8]) -> impl AnyJudged + use<> {
+    fn reads(at: u64, is_final: bool, last: &[u8]) -> impl AnyCheckedHistory + use<> {
         let read = |op: u8, values: &[u8]| {
             json!({
                 "op": op, "client": format!("c{op}"), "node": format!("n{op}"), "invoked_ns": at, "completed_ns": at,
@@ -214,8 +214,8 @@ mod tests {
         let AnyHistory::Collections(history) = read_recorded(text.as_bytes()).unwrap() else {
             panic!("it is a history of collections")
         };
-        let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
-        Judged {
+        let verdict = collections::check(&history, Claim::Eventual.into()).unwrap();
+        CheckedHistory {
             history: history.into(),
             verdict,
         }

@@ -56,7 +56,7 @@ pub use tally::Tally;
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_campaign::{Assumptions, ObservedRun, Purpose, Subject, kept::UNTESTED_PATTERN};
-use sibcheck_checkers::AnyJudged;
+use sibcheck_checkers::AnyCheckedHistory;
 use sibcheck_engine::rust_test::{Folders, test_name};
 use sibcheck_importers::verify::{self, ClaimOrLevel};
 use sibcheck_reports::{self as reports, page, words::uncoloured};
@@ -367,7 +367,7 @@ impl Check {
 }
 
 /// The verdict with its proof, without colours.
-fn verdict(checked: &dyn AnyJudged) -> String {
+fn verdict(checked: &dyn AnyCheckedHistory) -> String {
     uncoloured(&reports::verdict(checked, WIDTH))
 }
 

@@ -15,7 +15,7 @@ use std::{
 
 use sibcheck::corpus;
 use sibcheck_checkers::{
-    AnyJudged, Invariant, Judged,
+    AnyCheckedHistory, CheckedHistory, Invariant,
     explanation::{FindingKind, Moment},
     format::AnyHistory,
     transactions::{Level, check},
@@ -29,7 +29,7 @@ use crate::support::root;
 const MAX_WORDS: usize = 24;
 
 /// A history of Jepsen's bank test, which sibcheck's own format cannot express.
-fn bank(root: &Path) -> (Arc<dyn AnyJudged>, PathBuf) {
+fn bank(root: &Path) -> (Arc<dyn AnyCheckedHistory>, PathBuf) {
     let path = root.join("tests/fixtures/pages/overdrawn-bank.edn");
     let imported = import(&fs::read(&path).unwrap()[..], "a test", &Options::default()).unwrap();
     let AnyHistory::Transactions(history) = imported.history else {
@@ -37,7 +37,7 @@ fn bank(root: &Path) -> (Arc<dyn AnyJudged>, PathBuf) {
     };
     let verdict = check(&history, Level::STRICT_SERIALIZABLE, 1_000).unwrap();
     (
-        Arc::new(Judged {
+        Arc::new(CheckedHistory {
             history: history.into(),
             verdict,
         }),

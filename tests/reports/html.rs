@@ -12,7 +12,7 @@ use std::{
 use serde_json::json;
 use sibcheck_campaign::{CheckedRun, Purpose, Subject};
 use sibcheck_checkers::{
-    Claim, Judged, collections,
+    CheckedHistory, Claim, collections,
     format::{AnyHistory, read_recorded},
     registers::{self, Budget},
 };
@@ -375,8 +375,8 @@ fn a_cycle_of_steps_is_marked_as_one() {
     let AnyHistory::Registers(history) = read_recorded(text.join("\n").as_bytes()).unwrap() else {
         panic!("it is a history of registers");
     };
-    let verdict = registers::judge(&history, Budget::default()).unwrap();
-    let checked = Judged {
+    let verdict = registers::check(&history, Budget::default()).unwrap();
+    let checked = CheckedHistory {
         history: history.into(),
         verdict,
     };
@@ -434,8 +434,8 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
     else {
         panic!("it is a history of collections");
     };
-    let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
-    let checked = Judged {
+    let verdict = collections::check(&history, Claim::Eventual.into()).unwrap();
+    let checked = CheckedHistory {
         history: history.into(),
         verdict,
     };

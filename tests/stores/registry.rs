@@ -6,13 +6,13 @@ use std::{convert::Infallible, fs, io, sync::Arc};
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Anomaly, AnyJudged, Claim, History, Invariant, Judged, Object, Outcome, Promise, Verdict,
-    Violation,
+    Anomaly, AnyCheckedHistory, CheckedHistory, Claim, History, Invariant, Object, Outcome,
+    Promise, Verdict, Violation,
     explanation::{Explanation, FindingKind},
     history::{Actions, Header, OpId},
     object::Numbers,
     relations::Link,
-    verdict::{ExerciseCounts, Judgeable},
+    verdict::{Checkable, ExerciseCounts},
 };
 use sibcheck_reports as reports;
 use sibcheck_stores::Store;
@@ -81,7 +81,7 @@ impl Actions for Forking {
     type Tables = ();
 }
 
-impl Judgeable for Forking {
+impl Checkable for Forking {
     type Finding = ();
     type Figures = ();
 }
@@ -91,7 +91,7 @@ impl Object for Forking {
     const NAME: &str = "forking";
     const INVARIANTS: &[Invariant] = &[Invariant::Causality];
 
-    fn judge(_: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Infallible> {
+    fn check(_: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Infallible> {
         let violation = Violation {
             invariant: Invariant::Causality,
             key: 0,
@@ -153,8 +153,8 @@ fn a_later_kind_of_finding_is_reported_under_its_name() {
         faults: Vec::new(),
         tables: (),
     });
-    let verdict = Forking::judge(&history, Claim::Causal.into()).unwrap();
-    let checked = Judged { history, verdict };
+    let verdict = Forking::check(&history, Claim::Causal.into()).unwrap();
+    let checked = CheckedHistory { history, verdict };
     let text = reports::verdict(&checked, 100);
     assert!(text.contains("long fork (key x)"), "{text}");
     let json = &checked.to_json()["violations"][0];

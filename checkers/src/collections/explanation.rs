@@ -69,11 +69,11 @@ impl Object for Action {
         Self::invariants(history)
     }
 
-    fn judge(
+    fn check(
         history: &CollectionHistory,
         promise: Promise,
     ) -> Result<CollectionVerdict, HistoryError> {
-        super::judge(history, promise)
+        super::check(history, promise)
     }
 
     fn is_write(&self) -> bool {

@@ -66,7 +66,7 @@ use crate::{
     claim::{Claim, Promise},
     history::{OpId, TimeNs},
     parallel::map_each,
-    verdict::{self, ExerciseCounts, Invariant, Judgeable, Outcome, Reason, Unknown},
+    verdict::{self, Checkable, ExerciseCounts, Invariant, Outcome, Reason, Unknown},
 };
 use history::{field, fields, is_keyed, items, whole};
 
@@ -76,7 +76,7 @@ pub type CollectionVerdict = verdict::Verdict<Action>;
 /// A violated invariant of a collection.
 pub type CollectionViolation = verdict::Violation<Action>;
 
-impl Judgeable for Action {
+impl Checkable for Action {
     type Finding = CollectionFinding;
     type Figures = Figures;
 }
@@ -108,7 +108,7 @@ fn rules(model: Model) -> fn(&CollectionHistory, &mut TestResults) {
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge(
+pub fn check(
     history: &CollectionHistory,
     promise: Promise,
 ) -> Result<CollectionVerdict, HistoryError> {
@@ -152,10 +152,10 @@ fn by_key(history: &CollectionHistory) -> Vec<(CollectionHistory, Vec<OpId>)> {
 ///
 /// # Errors
 ///
-/// As [`judge`].
-pub fn judge_all_claims(history: &CollectionHistory) -> Result<ByClaim<Action>, HistoryError> {
+/// As [`check`].
+pub fn check_all_claims(history: &CollectionHistory) -> Result<ByClaim<Action>, HistoryError> {
     let claims = history.tables.model.claims().iter();
-    let verdicts = claims.map(|claim| judge(history, (*claim).into()));
+    let verdicts = claims.map(|claim| check(history, (*claim).into()));
     Ok(ByClaim::new(verdicts.collect::<Result<_, _>>()?))
 }
 

@@ -21,7 +21,7 @@ impl Object for Action {
 
     const INVARIANTS: &'static [Invariant] = &Invariant::OF_SIBLINGS;
 
-    fn judge(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
+    fn check(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
         crate::judge(history, promise)
     }
 

@@ -52,8 +52,8 @@ impl Object for Action {
         promised(promise.claim)
     }
 
-    fn judge(history: &RegisterHistory, promise: Promise) -> Result<RegisterVerdict, HistoryError> {
-        super::judge_claim(history, promise.claim, Budget::default())
+    fn check(history: &RegisterHistory, promise: Promise) -> Result<RegisterVerdict, HistoryError> {
+        super::check_claim(history, promise.claim, Budget::default())
     }
 
     fn keeps(history: &RegisterHistory, verdict: &RegisterVerdict) -> Vec<Claim> {

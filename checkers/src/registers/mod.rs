@@ -89,7 +89,7 @@ pub const CLAIMS: [Claim; 6] = [
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge(history: &RegisterHistory, budget: Budget) -> Result<RegisterVerdict, HistoryError> {
+pub fn check(history: &RegisterHistory, budget: Budget) -> Result<RegisterVerdict, HistoryError> {
     check_each_key(check_key, history, budget)
 }
 
@@ -98,13 +98,13 @@ pub fn judge(history: &RegisterHistory, budget: Budget) -> Result<RegisterVerdic
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge_claim(
+pub fn check_claim(
     history: &RegisterHistory,
     claim: Claim,
     budget: Budget,
 ) -> Result<RegisterVerdict, HistoryError> {
     if claim == Claim::Linearizable {
-        return judge(history, budget);
+        return check(history, budget);
     }
     history.validate()?;
     Ok(weaker_verdict(history, &WeakerChecks::of(history), claim))
@@ -115,11 +115,11 @@ pub fn judge_claim(
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge_all_claims(
+pub fn check_all_claims(
     history: &RegisterHistory,
     budget: Budget,
 ) -> Result<ByClaim<Action>, HistoryError> {
-    let linearizable = judge(history, budget)?;
+    let linearizable = check(history, budget)?;
     let mut verdicts = weaker_verdicts(history);
     verdicts.push(linearizable);
     Ok(ByClaim::new(verdicts))
@@ -157,7 +157,7 @@ fn weaker_verdict(
 /// # Errors
 ///
 /// When the history contradicts itself.
-pub fn judge_by_search(
+pub fn check_by_search(
     history: &RegisterHistory,
     budget: Budget,
 ) -> Result<RegisterVerdict, HistoryError> {

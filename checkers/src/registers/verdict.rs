@@ -12,7 +12,7 @@ pub type RegisterVerdict = verdict::Verdict<Action>;
 /// A register whose operations have no valid order.
 pub type RegisterViolation = verdict::Violation<Action>;
 
-impl verdict::Judgeable for Action {
+impl verdict::Checkable for Action {
     type Finding = Contradiction;
     type Figures = Figures;
 }

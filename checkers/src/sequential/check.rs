@@ -10,7 +10,7 @@ use rustc_hash::{FxBuildHasher, FxHasher};
 
 use super::{Call, DeadEnd, Exchange, Figures, Model, ModelError, SequentialHistory, Step};
 use crate::{
-    Claim, Invariant, Judged, Outcome,
+    CheckedHistory, Claim, Invariant, Outcome,
     history::OpId,
     index::number,
     interned::NameTable,
@@ -307,7 +307,7 @@ pub fn check_calls<M: Model>(
     calls: &[Option<Call<M>>],
     model: &mut M,
     budget: Budget,
-) -> Result<Judged<Exchange>, ModelError> {
+) -> Result<CheckedHistory<Exchange>, ModelError> {
     let mut keys = NameTable::default();
     let mut partitions = Vec::<Vec<_>>::new();
     let mut observations = 0;
@@ -404,7 +404,7 @@ pub fn check_calls<M: Model>(
         exercised,
         figures,
     };
-    Ok(Judged {
+    Ok(CheckedHistory {
         history: history.into(),
         verdict,
     })

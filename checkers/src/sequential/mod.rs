@@ -27,8 +27,8 @@
 //! recording.timed_out("c1", 0, 5);
 //! recording.completed("c2", 10..20, 1, 6);
 //! recording.completed("c2", 30..40, 1, 2);
-//! let judged = recording.check(&mut Counter, Budget::default())?;
-//! assert_eq!(judged.verdict.outcome, Outcome::Violated);
+//! let checked = recording.check(&mut Counter, Budget::default())?;
+//! assert_eq!(checked.verdict.outcome, Outcome::Violated);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
@@ -44,7 +44,7 @@ pub use check::check_calls;
 pub use object::{DeadEnd, Figures};
 
 use crate::{
-    Judged,
+    CheckedHistory,
     ending::Ending,
     history::{self, Actions, Clock, Header, Operation, Status, TimeNs},
     interned::NameTable,
@@ -225,7 +225,7 @@ pub fn check<M>(
     history: SequentialHistory,
     model: &mut M,
     budget: Budget,
-) -> Result<Judged<Exchange>, ModelError>
+) -> Result<CheckedHistory<Exchange>, ModelError>
 where
     M: Model<Request: DeserializeOwned, Response: DeserializeOwned>,
 {
@@ -314,7 +314,11 @@ impl<M: Model<Request: Debug, Response: Debug>> Recording<M> {
     /// # Errors
     ///
     /// When an operation ends before it starts, or the model fails.
-    pub fn check(mut self, model: &mut M, budget: Budget) -> Result<Judged<Exchange>, ModelError> {
+    pub fn check(
+        mut self,
+        model: &mut M,
+        budget: Budget,
+    ) -> Result<CheckedHistory<Exchange>, ModelError> {
         self.operations
             .sort_by_key(|(operation, _)| operation.invoked);
         let (operations, calls): (_, Vec<_>) = self.operations.into_iter().unzip();

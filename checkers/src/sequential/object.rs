@@ -15,7 +15,7 @@ use crate::{
     outside::Outside,
     raw_json::Raw,
     relations::Link,
-    verdict::{Judgeable, Verdict, Violation},
+    verdict::{Checkable, Verdict, Violation},
 };
 
 /// The end of the longest valid order. Nothing is left out before it, since that could create a violation.
@@ -42,7 +42,7 @@ pub struct Figures {
     pub search_steps: u64,
 }
 
-impl Judgeable for Exchange {
+impl Checkable for Exchange {
     type Finding = DeadEnd;
     type Figures = Figures;
 }
@@ -134,7 +134,7 @@ impl Object for Exchange {
         history.keys.iter().any(|key| !key.as_str().is_empty())
     }
 
-    fn judge(_: &SequentialHistory, _: Promise) -> Result<Verdict<Self>, ModelError> {
+    fn check(_: &SequentialHistory, _: Promise) -> Result<Verdict<Self>, ModelError> {
         Err(ModelError {
             operation: "the history".to_owned(),
             problem: "it needs a model; use sequential::check".to_owned(),

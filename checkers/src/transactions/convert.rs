@@ -9,7 +9,7 @@ use super::{
     details::Details,
 };
 use crate::{
-    Judged,
+    CheckedHistory,
     claim::Claim,
     collections::{
         history::{Action as Call, CollectionHistory, field},
@@ -139,7 +139,7 @@ pub fn check_registers(
     source: &registers::RegisterHistory,
     claim: Claim,
     max_steps: u64,
-) -> Result<Judged<Transaction>, NotTransactions> {
+) -> Result<CheckedHistory<Transaction>, NotTransactions> {
     let tables = &source.tables;
     // The initial value stands for an empty key.
     let text = |value: u32| match &tables.values[value as usize] {
@@ -175,7 +175,7 @@ pub fn check_registers(
     })?;
     let level = Level::of_claim(claim).unwrap_or_else(|| Level::with_guarantees(claim));
     let verdict = check(&history, level, max_steps)?;
-    Ok(Judged {
+    Ok(CheckedHistory {
         history: Arc::new(history),
         verdict,
     })

@@ -64,7 +64,7 @@ pub use interfaces::Interface;
 pub use level::Level;
 pub use repeats::check_with_repeats;
 
-use crate::{invariant::Outcome, verdict::Judgeable};
+use crate::{invariant::Outcome, verdict::Checkable};
 use stages::Checker;
 
 /// The verdict on a history of transactions.
@@ -94,7 +94,7 @@ impl Default for Figures {
     }
 }
 
-impl Judgeable for Transaction {
+impl Checkable for Transaction {
     type Finding = TransactionFinding;
     type Figures = Figures;
 }

@@ -41,7 +41,7 @@ impl Object for Transaction {
     }
 
     /// Checks the level that the history names, or else the one of the claim, or else every level.
-    fn judge(
+    fn check(
         history: &TransactionHistory,
         promise: Promise,
     ) -> Result<TransactionVerdict, RepeatedWrite> {

@@ -11,7 +11,7 @@ use super::{
     history::Effect,
 };
 use crate::{
-    Judged, Outcome,
+    CheckedHistory, Outcome,
     history::Status,
     index::number,
     verdict::{Reason, Unknown},
@@ -197,7 +197,7 @@ pub fn check_with_repeats(
     mut history: TransactionHistory,
     level: Option<Level>,
     max_steps: u64,
-) -> Result<Judged<Transaction>, RepeatedWrite> {
+) -> Result<CheckedHistory<Transaction>, RepeatedWrite> {
     let run = |history: &TransactionHistory, steps| {
         level.map_or_else(
             || check_all(history, steps),
@@ -207,7 +207,7 @@ pub fn check_with_repeats(
     match run(&history, max_steps) {
         Err(_) if history.tables.details.is_empty() => {}
         verdict => {
-            return Ok(Judged {
+            return Ok(CheckedHistory {
                 verdict: verdict?,
                 history: history.into(),
             });
@@ -275,7 +275,7 @@ pub fn check_with_repeats(
     }
     verdict.figures.decided_by =
         Some("by matching each read of a repeated value with the writes that had begun");
-    Ok(Judged {
+    Ok(CheckedHistory {
         history: history.into(),
         verdict,
     })

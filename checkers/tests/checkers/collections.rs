@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
-    AnyJudged, Claim, Invariant, Judged, Outcome, Promise,
-    collections::{Action, Call, CollectionHistory, CollectionOperation, Model, Tables, judge},
+    AnyCheckedHistory, CheckedHistory, Claim, Invariant, Outcome, Promise,
+    collections::{Action, Call, CollectionHistory, CollectionOperation, Model, Tables, check},
     format::{AnyHistory, read_recorded, write_collections},
     history::{Data, Header, Status},
 };
@@ -78,11 +78,14 @@ pub(super) fn of(model: Model, operations: Vec<CollectionOperation>) -> Collecti
 }
 
 /// Checks a history; one of transactions as a file of version 4.
-pub(super) fn check_any(history: &CollectionHistory, promise: Promise) -> Box<dyn AnyJudged> {
+pub(super) fn check_any(
+    history: &CollectionHistory,
+    promise: Promise,
+) -> Box<dyn AnyCheckedHistory> {
     if history.tables.model != Model::Transactions {
-        let verdict = judge(history, promise).unwrap();
+        let verdict = check(history, promise).unwrap();
         let history = history.clone().into();
-        return Box::new(Judged { history, verdict });
+        return Box::new(CheckedHistory { history, verdict });
     }
     let mut file = Vec::new();
     write_collections(history, &mut file).unwrap();
@@ -379,7 +382,7 @@ fn what_was_not_exercised_is_unknown() {
         assert_eq!(outcome, Outcome::Unknown, "{model}: {text}");
     }
     let odd = history(Model::GCounter, "1-2 n1 add \"x\"");
-    let error = judge(&odd, Claim::Eventual.into()).unwrap_err().to_string();
+    let error = check(&odd, Claim::Eventual.into()).unwrap_err().to_string();
     assert!(
         error.starts_with("operation 0: it adds something"),
         "{error}"
@@ -656,7 +659,7 @@ fn a_final_poll_speaks_for_what_it_covers() {
         7-8 n1 list_committed_offsets ["k"] = {"k":1}"#;
     let whole = format!("{sent}\n9-10 n1 final poll {{\"k\":0}} = {{\"k\":[[0,1],[1,2]]}}");
     let whole = history(Model::Kafka, &whole);
-    assert_eq!(judge(&whole, BOTH).unwrap().outcome, Outcome::Valid);
+    assert_eq!(check(&whole, BOTH).unwrap().outcome, Outcome::Valid);
     for (rest, broken) in [
         (r#"9-10 n1 final poll {"k":0} = {"k":[[0,1]]}"#, None),
         (r#"9-10 n1 final poll {"k":1} = {"k":[[1,2]]}"#, None),
@@ -679,7 +682,7 @@ fn a_final_poll_speaks_for_what_it_covers() {
         let found: Vec<_> = violated(&history, BOTH).into_iter().collect();
         assert_eq!(found, Vec::from_iter(broken), "{rest}");
         // What no final poll covers may be lost.
-        let outcome = judge(&history, BOTH).unwrap().outcome;
+        let outcome = check(&history, BOTH).unwrap().outcome;
         assert_ne!(outcome, Outcome::Valid, "{rest}");
     }
 }

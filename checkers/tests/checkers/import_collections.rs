@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{
     Claim, Invariant, Outcome, Promise,
-    collections::{Model, judge},
+    collections::{Model, check},
     format::{AnyHistory, read_recorded, write_collections},
     history::OpId,
 };
@@ -19,7 +19,7 @@ fn found(text: &str, claim: Claim) -> (Model, Outcome, Vec<Invariant>) {
         claim,
         replica_monotonic: false,
     };
-    let verdict = judge(&history, promise).unwrap();
+    let verdict = check(&history, promise).unwrap();
     let violated = verdict.violations.iter();
     let violated = violated.map(|violation| violation.invariant).collect();
     (history.tables.model, verdict.outcome, violated)
@@ -173,7 +173,7 @@ fn sets_with_keys_are_checked_one_by_one() {
     let AnyHistory::Collections(mut history) = import.history else {
         panic!("a history of another object");
     };
-    let verdict = judge(&history, Claim::Eventual.into()).unwrap();
+    let verdict = check(&history, Claim::Eventual.into()).unwrap();
     let [violation] = &verdict.violations[..] else {
         panic!("{:?}", verdict.violations);
     };

@@ -21,7 +21,7 @@ fn register_outcome(text: &str) -> Result<Outcome, String> {
     let AnyHistory::Registers(history) = imported.history else {
         return Err("no register".to_owned());
     };
-    let verdict = registers::judge(&history, Budget::default());
+    let verdict = registers::check(&history, Budget::default());
     Ok(verdict.map_err(|error| error.to_string())?.outcome)
 }
 

@@ -23,13 +23,13 @@ fn history(import: &ImportedHistory) -> &registers::RegisterHistory {
 }
 
 fn outcome(import: &ImportedHistory) -> Outcome {
-    let verdict = registers::judge(history(import), Budget::default()).unwrap();
+    let verdict = registers::check(history(import), Budget::default()).unwrap();
     verdict.outcome
 }
 
 fn sentences(import: &ImportedHistory) -> Vec<String> {
     let history = history(import);
-    let verdict = registers::judge(history, Budget::default()).unwrap();
+    let verdict = registers::check(history, Budget::default()).unwrap();
     let violations = verdict.violations.iter();
     violations.map(|v| v.sentence(history)).collect()
 }

@@ -83,7 +83,7 @@ const TABLE: [(&str, ImportResult); 31] = [
 fn outcome(import: &ImportedHistory) -> Outcome {
     match &import.history {
         AnyHistory::Registers(history) => {
-            let verdict = registers::judge(history, Budget::default());
+            let verdict = registers::check(history, Budget::default());
             verdict.unwrap().outcome
         }
         AnyHistory::Siblings(history) => support::verdict(history, Claim::Eventual).outcome,

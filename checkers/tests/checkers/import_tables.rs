@@ -26,7 +26,7 @@ fn outcome(import: &ImportedHistory) -> Outcome {
     let AnyHistory::Registers(history) = &import.history else {
         panic!("siblings")
     };
-    registers::judge(history, Budget::default())
+    registers::check(history, Budget::default())
         .unwrap()
         .outcome
 }

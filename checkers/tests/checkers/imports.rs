@@ -36,7 +36,7 @@ fn of_registers(import: &ImportedHistory) -> &registers::RegisterHistory {
 fn outcome(import: &ImportedHistory) -> (Outcome, Vec<String>) {
     match &import.history {
         AnyHistory::Registers(history) => {
-            let verdict = registers::judge(history, Budget::default()).unwrap();
+            let verdict = registers::check(history, Budget::default()).unwrap();
             let sentences = verdict.violations.iter().map(|v| v.sentence(history));
             (verdict.outcome, sentences.collect())
         }
@@ -411,7 +411,7 @@ proptest! {
             match &import.history {
                 AnyHistory::Registers(history) => {
                     let budget = Budget { steps: 100_000, bytes: 1 << 20 };
-                    let verdict = registers::judge(history, budget).unwrap();
+                    let verdict = registers::check(history, budget).unwrap();
                     let _ = verdict.to_json(history).to_string();
                 }
                 AnyHistory::Siblings(history) => for claim in Claim::OF_SIBLINGS {

@@ -247,12 +247,12 @@ fn the_documents_examples_are_true() {
     let Ok(AnyHistory::Registers(history)) = read_recorded(json[2].as_bytes()) else {
         panic!("the third example is of registers");
     };
-    let verdict = registers::judge(&history, Budget::default()).unwrap();
+    let verdict = registers::check(&history, Budget::default()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Valid);
     let Ok(AnyHistory::Collections(history)) = read_recorded(json[3].as_bytes()) else {
         panic!("the fourth example is of a set");
     };
-    let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
+    let verdict = collections::check(&history, Claim::Eventual.into()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Valid);
     let Ok(AnyHistory::Transactions(history)) = read_recorded(json[4].as_bytes()) else {
         panic!("the fifth example is of transactions");
@@ -276,12 +276,12 @@ fn verdicts_satisfy_their_schema() {
         let history = match read_recorded(text.as_slice()).unwrap() {
             AnyHistory::Siblings(history) => history,
             AnyHistory::Registers(history) => {
-                let verdict = registers::judge(&history, Budget::default()).unwrap();
+                let verdict = registers::check(&history, Budget::default()).unwrap();
                 satisfies(&verdict.to_json(&history));
                 continue;
             }
             AnyHistory::Collections(history) => {
-                let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
+                let verdict = collections::check(&history, Claim::Eventual.into()).unwrap();
                 satisfies(&verdict.to_json(&history));
                 continue;
             }

@@ -38,7 +38,7 @@ fn verdict(path: &Path) -> (registers::RegisterHistory, registers::RegisterVerdi
     let AnyHistory::Registers(history) = history else {
         panic!("{name} holds registers");
     };
-    let verdict = registers::judge(&history, Budget::default()).unwrap();
+    let verdict = registers::check(&history, Budget::default()).unwrap();
     for violation in &verdict.violations {
         println!(
             "{name}: {} {:?}\n  {:#?}",

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant, Outcome,
-    collections::{Action, Call, CollectionHistory, CollectionOperation, Model, judge},
+    collections::{Action, Call, CollectionHistory, CollectionOperation, Model, check},
     history::Status,
 };
 
@@ -291,7 +291,7 @@ fn a_final_list_has_the_commits_of_its_node_or_of_all() {
             5-6 n1 list_committed_offsets ["k"] = {"k":1}"#;
         let history = history(Model::Kafka, &format!("{before}\n7-8 {list}"));
         let found = [Claim::Eventual, Claim::Quorum]
-            .map(|claim| judge(&history, claim.into()).unwrap().outcome);
+            .map(|claim| check(&history, claim.into()).unwrap().outcome);
         assert_eq!(found, expected, "{list}");
     }
 }
@@ -307,7 +307,7 @@ fn a_proof_shows_a_long_poll_around_the_named_offset() {
         json!({"k": polled})
     ));
     let history = history(Model::Kafka, &lines.join("\n"));
-    let verdict = judge(&history, Claim::Eventual.into()).unwrap();
+    let verdict = check(&history, Claim::Eventual.into()).unwrap();
     let poll = &verdict.violations[0].timeline(&history).moments[1].text;
     assert!(poll.contains(r#"{"k":[…,[19,19],[21,21],…]}"#), "{poll}");
 }

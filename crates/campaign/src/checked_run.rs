@@ -8,9 +8,10 @@ use std::{
 };
 
 use sibcheck_checkers::{
-    AnyJudged, Invariant, Judged, Object, Outcome, Verdict, collections,
+    AnyCheckedHistory, CheckedHistory, Invariant, Object, Outcome, Verdict,
+    checked_history::OperationSummary,
+    collections,
     history::{Action, History, OpId, Status},
-    judged::OperationSummary,
     transactions,
     verdict::{Reason, Unknown},
 };
@@ -28,7 +29,7 @@ pub struct CheckedRun {
     /// The record of the run apart from its history.
     pub record: Run,
     /// The checked history: the history and its verdict.
-    pub history: Arc<dyn AnyJudged>,
+    pub history: Arc<dyn AnyCheckedHistory>,
 }
 
 /// The reason why a run could not be checked.
@@ -70,10 +71,10 @@ fn check_history<A: Object>(
     history: History<A>,
     run: Run,
 ) -> Result<CheckedRun, RunError> {
-    let verdict = A::judge(&history, plan.promise()).map_err(malformed_history_error)?;
+    let verdict = A::check(&history, plan.promise()).map_err(malformed_history_error)?;
     let verdict = unknown_if_incomplete(verdict, &run);
     let history = Arc::new(history);
-    let checked = Arc::new(Judged { history, verdict });
+    let checked = Arc::new(CheckedHistory { history, verdict });
     Ok(CheckedRun {
         record: run,
         history: checked,
@@ -104,7 +105,7 @@ impl CheckedRun {
     pub(super) fn siblings(&self) -> Option<&History> {
         Some(
             &(&*self.history as &dyn Any)
-                .downcast_ref::<Judged<Action>>()?
+                .downcast_ref::<CheckedHistory<Action>>()?
                 .history,
         )
     }

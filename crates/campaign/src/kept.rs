@@ -4,7 +4,7 @@ use std::{ops::ControlFlow, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers::{
-    AnyJudged, Claim, Outcome,
+    AnyCheckedHistory, Claim, Outcome,
     history::{FaultKind, FaultRecord, Status},
 };
 use sibcheck_engine::{FailureClass, Identity, Replay, pool};
@@ -21,7 +21,7 @@ use super::{
 pub use crate::failure::NODE_FAILURE;
 
 /// The anomalies of a history, which are the causes of its failure.
-pub fn anomalies(checked: &dyn AnyJudged) -> Vec<String> {
+pub fn anomalies(checked: &dyn AnyCheckedHistory) -> Vec<String> {
     checked
         .violations()
         .iter()
@@ -30,7 +30,7 @@ pub fn anomalies(checked: &dyn AnyJudged) -> Vec<String> {
 }
 
 /// The violated invariants, each once. They are the labels of a failure.
-pub fn invariants(checked: &dyn AnyJudged) -> Vec<String> {
+pub fn invariants(checked: &dyn AnyCheckedHistory) -> Vec<String> {
     let mut names: Vec<_> = checked
         .violations()
         .iter()

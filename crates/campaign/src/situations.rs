@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use sibcheck_checkers::{
-    AnyJudged, Outcome,
+    AnyCheckedHistory, Outcome,
     transactions::{Level, Transaction},
 };
 use sibcheck_simulator::facts::{Counts, Fact};
@@ -25,7 +25,7 @@ pub struct Situations {
 
 impl Situations {
     /// Adds those of a history.
-    pub fn add_history(&mut self, checked: &dyn AnyJudged) {
+    pub fn add_history(&mut self, checked: &dyn AnyCheckedHistory) {
         self.named.add(checked.situations());
         self.add_levels(checked);
     }
@@ -39,7 +39,7 @@ impl Situations {
         self.facts.add(record.facts.iter());
     }
 
-    fn add_levels(&mut self, checked: &dyn AnyJudged) {
+    fn add_levels(&mut self, checked: &dyn AnyCheckedHistory) {
         let Some(checked) = checked.of::<Transaction>() else {
             return;
         };

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Outcome, history::Status, judged::OperationSummary, verdict::ExerciseCounts,
+    Outcome, checked_history::OperationSummary, history::Status, verdict::ExerciseCounts,
 };
 use sibcheck_simulator::{
     facts::Fact,

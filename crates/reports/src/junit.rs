@@ -11,8 +11,8 @@ use crate::{
     writer::{ReportContent, Writer},
 };
 use sibcheck_checkers::{
-    AnyJudged, History, Invariant, Judged, Object, Outcome, Promise, Verdict, by_claim::ByClaim,
-    explanation::Moment, judged::ViolationRef,
+    AnyCheckedHistory, CheckedHistory, History, Invariant, Object, Outcome, Promise, Verdict,
+    by_claim::ByClaim, checked_history::ViolationRef, explanation::Moment,
 };
 use sibcheck_simulator::protocol::{Compared, Difference};
 use std::sync::Arc;
@@ -371,7 +371,7 @@ fn add_verification(suite: &mut TestSuite, verification: &Verification) {
 }
 
 /// Test cases for the promised invariants, and for what was not decided.
-fn cases_of_history(checked: &dyn AnyJudged) -> Vec<TestCase> {
+fn cases_of_history(checked: &dyn AnyCheckedHistory) -> Vec<TestCase> {
     let violations = checked.violations();
     let mut cases = invariants(
         checked.promise(),
@@ -389,7 +389,7 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
     let outcome = verdicts.outcome();
     let case = |verdict: &Verdict<A>| {
         let name = verdict.claim.to_string();
-        let checked = Judged {
+        let checked = CheckedHistory {
             history: Arc::clone(history),
             verdict: verdict.clone(),
         };

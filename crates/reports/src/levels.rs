@@ -5,13 +5,13 @@ use std::sync::Arc;
 use sibcheck_base::numbers::count;
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::{
-    AnyJudged, Judged, Outcome,
+    AnyCheckedHistory, CheckedHistory, Outcome,
     transactions::{Level, Transaction},
     verdict::Reason,
 };
 
 /// The verdict, if it is on transactions and has not been withheld.
-fn transactions(checked: &dyn AnyJudged) -> Option<&Judged<Transaction>> {
+fn transactions(checked: &dyn AnyCheckedHistory) -> Option<&CheckedHistory<Transaction>> {
     let mut unknown = checked.unknown().iter();
     if unknown.any(|each| matches!(each.reason, Reason::Assumption(_))) {
         return None;
@@ -43,7 +43,7 @@ impl Levels {
     }
 
     /// The levels of one history.
-    pub(super) fn of_history(checked: &dyn AnyJudged) -> Option<Self> {
+    pub(super) fn of_history(checked: &dyn AnyCheckedHistory) -> Option<Self> {
         let figures = &transactions(checked)?.verdict.figures;
         Self::of(&figures.levels, |level| {
             let failure = figures
@@ -112,7 +112,7 @@ impl Levels {
 }
 
 /// What the first line must say beside a verdict of transactions that is no violation, after a comma.
-pub(super) fn caveat(checked: &dyn AnyJudged) -> Option<String> {
+pub(super) fn caveat(checked: &dyn AnyCheckedHistory) -> Option<String> {
     if transactions(checked)?.history.tables.is_bank() && checked.outcome() != Outcome::Violated {
         return Some(", but only totals and balances were checked".to_owned());
     }
@@ -124,13 +124,13 @@ pub(super) fn caveat(checked: &dyn AnyJudged) -> Option<String> {
 }
 
 /// The verdicts on the weakest levels that a history violates.
-pub(super) fn failures(checked: &dyn AnyJudged) -> Vec<Judged<Transaction>> {
-    let Some(Judged { history, verdict }) = transactions(checked) else {
+pub(super) fn failures(checked: &dyn AnyCheckedHistory) -> Vec<CheckedHistory<Transaction>> {
+    let Some(CheckedHistory { history, verdict }) = transactions(checked) else {
         return Vec::new();
     };
     let failures = verdict.figures.failures.iter().cloned();
     failures
-        .map(|verdict| Judged {
+        .map(|verdict| CheckedHistory {
             history: Arc::clone(history),
             verdict,
         })

@@ -4,7 +4,7 @@ use crate::{
     human, levels::Levels, phrases, unchecked_invariants::UncheckedInvariants, words::uncoloured,
     writer::ReportContent,
 };
-use sibcheck_checkers::{AnyJudged, Object, Outcome, by_claim::ByClaim};
+use sibcheck_checkers::{AnyCheckedHistory, Object, Outcome, by_claim::ByClaim};
 
 use sibcheck_base::{
     numbers::{count, thousands},
@@ -93,7 +93,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
 }
 
 /// The verdict with its proof, without colours.
-fn verdict(checked: &dyn AnyJudged) -> String {
+fn verdict(checked: &dyn AnyCheckedHistory) -> String {
     let text = uncoloured(&human::verdict(checked, WIDTH));
     let lines = text.lines().count();
     if lines <= MAX_LINES {
@@ -131,7 +131,7 @@ fn claim(name: &str, levels: Option<Levels>) -> String {
 }
 
 /// The first violation in a sentence.
-fn headline(checked: &dyn AnyJudged) -> Option<String> {
+fn headline(checked: &dyn AnyCheckedHistory) -> Option<String> {
     let violations = checked.violations();
     let lead = violations.get(checked.lead())?;
     Some(format!("{} ({})", lead.explanation(), lead.anomaly))

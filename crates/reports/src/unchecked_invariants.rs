@@ -1,6 +1,6 @@
 //! The invariants of a claim that had nothing to test, which a VALID verdict has to name.
 
-use sibcheck_checkers::{AnyJudged, Invariant, Outcome, Promise};
+use sibcheck_checkers::{AnyCheckedHistory, Invariant, Outcome, Promise};
 #[cfg(feature = "command-line")]
 use sibcheck_checkers::{Situation, collections::Model};
 #[cfg(feature = "command-line")]
@@ -31,7 +31,7 @@ impl UncheckedInvariants {
         Self(tests.into_iter().map(|(invariant, _)| invariant).collect())
     }
 
-    pub(super) fn of_history(checked: &dyn AnyJudged) -> Self {
+    pub(super) fn of_history(checked: &dyn AnyCheckedHistory) -> Self {
         Self::new(
             checked.outcome(),
             checked.promise(),

@@ -1,15 +1,18 @@
 //! Names the weaker claims that a history keeps although it violates its own.
 
-use sibcheck_checkers::{AnyJudged, Claim};
+use sibcheck_checkers::{AnyCheckedHistory, Claim};
 
 /// One sentence on the weaker claims that a history keeps, if any are known. `which` names the history.
-pub fn kept(checked: &dyn AnyJudged, which: &str) -> Option<String> {
+pub fn kept(checked: &dyn AnyCheckedHistory, which: &str) -> Option<String> {
     sentence(&checked.keeps(), which)
 }
 
 /// The same for the claims that both the first run with a finding and its shrunk run keep. Shrinking may turn a finding
 /// into a graver one.
-pub fn kept_by_both(first: &dyn AnyJudged, shrunk: &dyn AnyJudged) -> Option<String> {
+pub fn kept_by_both(
+    first: &dyn AnyCheckedHistory,
+    shrunk: &dyn AnyCheckedHistory,
+) -> Option<String> {
     let first = first.keeps();
     let shrunk = shrunk.keeps();
     let holds = |claim: Claim| {

@@ -2,7 +2,7 @@
 
 use std::{fmt, path::PathBuf, sync::Arc};
 
-use sibcheck_checkers::{AnyJudged, Outcome};
+use sibcheck_checkers::{AnyCheckedHistory, Outcome};
 
 /// The kind of a file in the corpus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ pub struct CaseVerdict {
     /// True when the verdict is the expected one.
     pub as_expected: bool,
     /// The history and the verdict on it, for plans and histories.
-    pub evidence: Option<Arc<dyn AnyJudged>>,
+    pub evidence: Option<Arc<dyn AnyCheckedHistory>>,
     /// The trace of a plan's run that violated something, as `check` saves it; else empty.
     pub trace: String,
 }

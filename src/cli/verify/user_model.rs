@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::{self, OutsideLines};
 use sibcheck_checkers::{
-    Judged,
+    CheckedHistory,
     history::{Operation, Status},
     sequential::{Budget, Call, Exchange, Model, ModelError, SequentialHistory, Step, check_calls},
 };
@@ -124,7 +124,7 @@ impl OwnModel for ModelFile {
         file: &str,
         history: SequentialHistory,
         budget: Budget,
-    ) -> Result<Judged<Exchange>, Error> {
+    ) -> Result<CheckedHistory<Exchange>, Error> {
         check(&self.0, file, history, budget).map_err(|failure| Error::OwnModel(Box::new(failure)))
     }
 }
@@ -135,7 +135,7 @@ fn check(
     file: &str,
     history: SequentialHistory,
     budget: Budget,
-) -> Result<Judged<Exchange>, Failure> {
+) -> Result<CheckedHistory<Exchange>, Failure> {
     let mut model = UserModel::start(adapter).map_err(|error| to_failure(adapter, &error))?;
     let calls = history.operations.iter().map(|operation| {
         (operation.status != Status::Fail)

@@ -14,7 +14,7 @@ use std::{fs, path::Path, process::Output, sync::Arc};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside;
 use sibcheck_checkers::{
-    Claim, History, Judged, Object, Verdict, collections,
+    CheckedHistory, Claim, History, Object, Verdict, collections,
     format::{AnyHistory, read_history, read_recorded},
     judge,
     registers::{self, Budget},
@@ -129,7 +129,7 @@ fn found<A: Object>(
     verdict: Verdict<A>,
 ) -> HistoryVerdicts {
     let history = Arc::new(history);
-    HistoryVerdicts::OneClaim(Box::new(Judged { history, verdict }))
+    HistoryVerdicts::OneClaim(Box::new(CheckedHistory { history, verdict }))
 }
 
 /// Asserts that the reports in all formats are harmless.
@@ -171,11 +171,11 @@ fn no_name_or_value_of_a_history_acts() {
                 assert_reports_are_harmless(&history, &whose);
             }
             AnyHistory::Registers(history) => {
-                let verdict = registers::judge(&history, Budget::default()).unwrap();
+                let verdict = registers::check(&history, Budget::default()).unwrap();
                 assert_reported(found(history, verdict), None, &whose);
             }
             AnyHistory::Collections(history) => {
-                let verdict = collections::judge(&history, Claim::Eventual.into()).unwrap();
+                let verdict = collections::check(&history, Claim::Eventual.into()).unwrap();
                 assert_reported(found(history, verdict), None, &whose);
             }
             AnyHistory::Transactions(history) => {
@@ -313,7 +313,7 @@ fn nothing_that_others_recorded_acts() {
             }
             let found = match import.history {
                 AnyHistory::Registers(history) => {
-                    let verdict = registers::judge(&history, Budget::default()).unwrap();
+                    let verdict = registers::check(&history, Budget::default()).unwrap();
                     found(history, verdict)
                 }
                 AnyHistory::Siblings(history) => {

@@ -66,7 +66,7 @@ fn redraw(recorded: &str) -> String {
 }
 
 fn draw<A: Object>(history: &History<A>, promise: Promise) -> String {
-    let verdict = A::judge(history, promise).unwrap();
+    let verdict = A::check(history, promise).unwrap();
     let mut drawn = format!("{}\n", verdict.outcome);
     for violation in &verdict.violations {
         let more = if violation.more > 0 {

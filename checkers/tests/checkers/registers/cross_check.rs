@@ -6,9 +6,8 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     registers::{
-        Budget, RegisterHistory, RegisterVerdict, RegisterViolation,
+        Budget, RegisterHistory, RegisterVerdict, RegisterViolation, check, check_by_search,
         history::{Action, OpId, RegisterOperation, Status},
-        judge, judge_by_search,
         verdict::RegisterFinding,
     },
 };
@@ -28,7 +27,7 @@ use super::notation::text;
 pub(super) fn agree(history: &RegisterHistory) -> Result<RegisterVerdict, String> {
     let about = |what: &str| format!("{what}\n{}", text(history));
     let linearizable = brute_force::linearizable(history);
-    let verdict = judge(history, Budget::default()).map_err(|error| about(&error.to_string()))?;
+    let verdict = check(history, Budget::default()).map_err(|error| about(&error.to_string()))?;
     let expected = Ok(verdict.violations.is_empty());
     if linearizable != expected {
         return Err(about(&format!("all orders {linearizable:?}: {verdict:?}")));
@@ -37,14 +36,14 @@ pub(super) fn agree(history: &RegisterHistory) -> Result<RegisterVerdict, String
     if (verdict.outcome == Outcome::Unknown) == (observed || !verdict.violations.is_empty()) {
         return Err(about(&format!("given up, or nothing tested: {verdict:?}")));
     }
-    let searched = judge_by_search(history, Budget::default());
+    let searched = check_by_search(history, Budget::default());
     let searched = searched.map_err(|error| about(&error.to_string()))?;
     if searched.outcome != verdict.outcome {
         return Err(about(&format!("{verdict:?}, by search {searched:?}")));
     }
     let mut reversed = history.clone();
     reversed.operations.reverse();
-    let outcome = |history: &RegisterHistory| judge(history, Budget::default()).map(|v| v.outcome);
+    let outcome = |history: &RegisterHistory| check(history, Budget::default()).map(|v| v.outcome);
     if outcome(&reversed) != Ok(verdict.outcome) {
         return Err(about(&format!("{verdict:?} listed in another order")));
     }

@@ -20,9 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::registers::{
-    Budget, RegisterHistory,
+    Budget, RegisterHistory, check, check_by_search,
     history::{Action, Clock, Interner, RegisterOperation, Status, Time},
-    judge, judge_by_search,
 };
 use sibcheck_oracles::registers::brute_force;
 
@@ -298,13 +297,13 @@ fn renamings(template: &RegisterHistory, choices: &[(Action, Status)]) -> Vec<Ve
 fn compare_checkers(history: &RegisterHistory) -> Result<(bool, bool), String> {
     let about = |what: String| format!("{what}\n{}", text(history));
     let expected = brute_force::linearizable(history).map_err(|error| about(error.to_string()))?;
-    let verdict = judge(history, Budget::default()).map_err(|error| about(error.to_string()))?;
+    let verdict = check(history, Budget::default()).map_err(|error| about(error.to_string()))?;
     let by_zones = verdict.figures.keys_by_zones > 0;
     if verdict.violations.is_empty() != expected {
         return Err(about(format!("all orders {expected}: {verdict:?}")));
     }
     if by_zones {
-        let searched = judge_by_search(history, Budget::default());
+        let searched = check_by_search(history, Budget::default());
         if searched.map(|verdict| verdict.outcome) != Ok(verdict.outcome) {
             return Err(about(format!("{verdict:?}, not by search")));
         }

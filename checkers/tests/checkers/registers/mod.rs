@@ -17,9 +17,8 @@ use sibcheck_checkers::{
     Outcome,
     format::AnyHistory,
     registers::{
-        Budget, RegisterHistory,
+        Budget, RegisterHistory, check,
         history::{Action, Clock, Interner, RegisterOperation, Status},
-        judge,
         verdict::Reason,
     },
 };
@@ -41,7 +40,7 @@ fn generated_histories_have_their_verdicts() {
         let history = generate(&shape, &mut draw(seed as u64));
         let again = generate(&shape, &mut draw(seed as u64));
         assert_eq!(history, again);
-        let verdict = judge(&history, Budget::default()).unwrap();
+        let verdict = check(&history, Budget::default()).unwrap();
         let expected = if shape.broken {
             Outcome::Violated
         } else {
@@ -66,7 +65,7 @@ fn generated_histories_have_their_verdicts() {
         else {
             panic!("registers")
         };
-        assert_eq!(judge(&read, Budget::default()).unwrap().outcome, expected);
+        assert_eq!(check(&read, Budget::default()).unwrap().outcome, expected);
     }
 }
 
@@ -143,7 +142,7 @@ fn a_search_that_grows_too_wide_is_given_up() {
             Reason::Memory { bytes: 10_000 },
         ),
     ] {
-        let verdict = judge(&history, budget).unwrap();
+        let verdict = check(&history, budget).unwrap();
         assert_eq!(verdict.outcome, Outcome::Unknown);
         assert_eq!(verdict.unknown[0].reason, reason);
         assert!(verdict.unknown[0].sentence(&history).contains("gave up"));
@@ -156,7 +155,7 @@ fn histories_that_contradict_themselves_are_refused() {
     let broken = |change: fn(&mut RegisterHistory)| {
         let mut history = good.clone();
         change(&mut history);
-        let error = judge(&history, Budget::default()).unwrap_err();
+        let error = check(&history, Budget::default()).unwrap_err();
         assert_eq!(Err(error.clone()), brute_force::linearizable(&history));
         error.to_string()
     };
@@ -223,7 +222,7 @@ fn unknown_outcomes_do_not_make_a_search_wide() {
                 *value = 1 + *value % 5;
             }
         }
-        let verdict = judge(&history, Budget::default()).unwrap();
+        let verdict = check(&history, Budget::default()).unwrap();
         assert_ne!(verdict.outcome, Outcome::Unknown, "{:?}", verdict.figures);
         violated += u32::from(verdict.outcome == Outcome::Violated);
         most = most.max(verdict.figures.search_steps);

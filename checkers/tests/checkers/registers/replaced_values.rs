@@ -28,7 +28,7 @@ fn a_value_that_comes_back_is_said_to_have_been_replaced() {
     let AnyHistory::Registers(history) = import.history else {
         panic!("siblings")
     };
-    let verdict = registers::judge(&history, Budget::default()).unwrap();
+    let verdict = registers::check(&history, Budget::default()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Violated);
     let sentence = verdict.violations[0].sentence(&history);
     assert!(

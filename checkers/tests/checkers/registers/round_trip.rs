@@ -5,9 +5,8 @@
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::registers::{
-    Budget, RegisterHistory,
+    Budget, RegisterHistory, check,
     history::{Action, Clock, Interner, RegisterOperation, Status},
-    judge,
 };
 
 use super::{cross_check::written_and_read, notation::text};
@@ -79,7 +78,7 @@ fn what_is_written_reads_back_as_it_was() {
         let again = written_and_read(&history);
         let again = again.unwrap_or_else(|what| panic!("seed {seed}: {what}\n{}", text(&history)));
         let [before, after] = [&history, &again]
-            .map(|history| judge(history, Budget::default()).map(|verdict| verdict.outcome));
+            .map(|history| check(history, Budget::default()).map(|verdict| verdict.outcome));
         assert_eq!(before, after, "seed {seed}\n{}", text(&history));
         assert_eq!(again.header.origin, history.header.origin);
         // What was read once has names that need no change.

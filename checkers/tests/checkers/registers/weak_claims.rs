@@ -6,12 +6,11 @@ use std::collections::BTreeMap;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use serde_json::json;
 use sibcheck_checkers::{
-    Claim, Invariant, Judged, Object, Outcome,
+    CheckedHistory, Claim, Invariant, Object, Outcome,
     format::{AnyHistory, read_recorded, write_registers},
     registers::{
-        Budget, CLAIMS, RegisterHistory,
+        Budget, CLAIMS, RegisterHistory, check, check_all_claims, check_claim,
         history::{Action, OpId, RegisterOperation, Status},
-        judge, judge_all_claims, judge_claim,
     },
     verdict::Reason,
 };
@@ -98,7 +97,7 @@ fn found(history: &RegisterHistory) -> BTreeMap<Invariant, bool> {
         .into_iter()
         .filter(|claim| *claim != Claim::Linearizable)
     {
-        let verdict = judge_claim(history, claim, Budget::default()).unwrap();
+        let verdict = check_claim(history, claim, Budget::default()).unwrap();
         assert_eq!(
             verdict.violations.is_empty(),
             verdict.outcome != Outcome::Violated
@@ -141,7 +140,7 @@ fn the_checker_agrees_with_the_definitions() {
                     "seed {seed}: {invariant}\n{history:#?}"
                 );
             }
-            let linearizable = judge(&history, Budget::default()).unwrap();
+            let linearizable = check(&history, Budget::default()).unwrap();
             let none = found.values().all(|violated| !violated);
             assert!(
                 linearizable.outcome != Outcome::Valid || none,
@@ -212,7 +211,7 @@ fn with_nodes(lines: &str) -> RegisterHistory {
 
 #[track_caller]
 fn violated(history: &RegisterHistory, claim: Claim) -> Vec<Invariant> {
-    let verdict = judge_claim(history, claim, Budget::default()).unwrap();
+    let verdict = check_claim(history, claim, Budget::default()).unwrap();
     verdict
         .violations
         .iter()
@@ -288,7 +287,7 @@ fn only_what_a_node_knew_has_to_be_replaced() {
 fn without_final_reads_nothing_is_valid() {
     let history = with_nodes("1..2 c1@n1 write 1\n3..4 c2@n2 read 1");
     for claim in CLAIMS {
-        let verdict = judge_claim(&history, claim, Budget::default()).unwrap();
+        let verdict = check_claim(&history, claim, Budget::default()).unwrap();
         let linearizable = claim == Claim::Linearizable;
         let expected = if linearizable {
             Outcome::Valid
@@ -309,7 +308,7 @@ fn a_weaker_claim_that_holds_is_named() {
     let history = with_nodes(
         "1..2 c1@n1 write 1\n3..4 c2@n2 read null\n5..6 c1@n1 final 1\n7..8 c1@n2 final 1",
     );
-    let all = judge_all_claims(&history, Budget::default()).unwrap();
+    let all = check_all_claims(&history, Budget::default()).unwrap();
     let names = |verdicts: Vec<&sibcheck_checkers::registers::RegisterVerdict>| {
         verdicts
             .iter()
@@ -320,12 +319,12 @@ fn a_weaker_claim_that_holds_is_named() {
     assert_eq!(names(all.failing()), [Claim::Quorum]);
     assert_eq!(names(all.undecided()), []);
     assert_eq!(all.outcome(), Outcome::Valid);
-    let verdict = judge(&history, Budget::default()).unwrap();
-    let checked = Judged {
+    let verdict = check(&history, Budget::default()).unwrap();
+    let checked = CheckedHistory {
         history: history.into(),
         verdict,
     };
-    let kept = sibcheck_checkers::AnyJudged::keeps(&checked);
+    let kept = sibcheck_checkers::AnyCheckedHistory::keeps(&checked);
     assert_eq!(
         kept.first().map(|(claim, _)| *claim),
         Some(Claim::ReadYourWrites)

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use serde_json::Value as Json;
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::{
-    Judged,
+    CheckedHistory,
     history::{Name, Operation, Status},
     registers::Budget,
     transactions::{self, Builder, Level, Transaction},
@@ -57,7 +57,10 @@ impl ConsoleHistory {
     }
 
     /// Checks the history for one level, or for all.
-    pub(super) fn check(&self, level: Option<Level>) -> Result<Judged<Transaction>, String> {
+    pub(super) fn check(
+        &self,
+        level: Option<Level>,
+    ) -> Result<CheckedHistory<Transaction>, String> {
         let mut builder = Builder::default();
         let mut operations = Vec::new();
         let mut all: Vec<_> = self.transactions.iter().collect();
@@ -106,7 +109,7 @@ impl ConsoleHistory {
             |level| transactions::check(&history, level, steps),
         );
         let verdict = verdict.map_err(|repeated| repeated.to_string())?;
-        Ok(Judged {
+        Ok(CheckedHistory {
             history: Arc::new(history),
             verdict,
         })

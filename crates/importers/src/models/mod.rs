@@ -25,7 +25,7 @@ use std::{
 };
 
 use sibcheck_checkers::{
-    Judged,
+    CheckedHistory,
     ending::Ending,
     history::{Operation, Status},
     interned::NameTable,
@@ -122,7 +122,7 @@ pub enum UntestedReason {
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ModelResult {
     /// The history with its verdict.
-    pub checked: Judged<Exchange>,
+    pub checked: CheckedHistory<Exchange>,
     /// The names of the fields that the model did not read.
     pub unused: BTreeSet<String>,
     /// The fields that it has read neither in requests nor in responses, or of which only some texts have roles.

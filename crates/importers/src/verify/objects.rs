@@ -3,8 +3,8 @@
 use std::{fmt::Display, sync::Arc};
 
 use sibcheck_checkers::{
-    Claim, History, Judged, Promise, collections, format::AnyHistory, judge, registers, strongest,
-    transactions,
+    CheckedHistory, Claim, History, Promise, collections, format::AnyHistory, judge, registers,
+    strongest, transactions,
 };
 
 use super::{ClaimOrLevel, Error, HistoryVerdicts, Options};
@@ -76,7 +76,7 @@ fn siblings(options: &Options<'_>, history: History) -> Result<HistoryVerdicts, 
     };
     let verdict = judge(&history, promise).map_err(contradicts)?;
     let history = Arc::new(history);
-    Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
+    Ok(HistoryVerdicts::OneClaim(Box::new(CheckedHistory {
         history,
         verdict,
     })))
@@ -97,7 +97,7 @@ fn registers(
         );
     }
     if options.strongest {
-        let verdicts = registers::judge_all_claims(&history, options.budget);
+        let verdicts = registers::check_all_claims(&history, options.budget);
         return Ok(HistoryVerdicts::ByClaim {
             verdicts: verdicts.map_err(contradicts)?,
             history: Arc::new(history),
@@ -111,9 +111,9 @@ fn registers(
             checked.map_err(|why| format!("--claim {claim}: {why}"))?,
         )));
     }
-    let verdict = registers::judge_claim(&history, claim, options.budget).map_err(contradicts)?;
+    let verdict = registers::check_claim(&history, claim, options.budget).map_err(contradicts)?;
     let history = Arc::new(history);
-    Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
+    Ok(HistoryVerdicts::OneClaim(Box::new(CheckedHistory {
         history,
         verdict,
     })))
@@ -126,7 +126,7 @@ fn calls(
 ) -> Result<HistoryVerdicts, String> {
     if options.strongest {
         return Ok(HistoryVerdicts::CollectionsByClaim {
-            verdicts: collections::judge_all_claims(&history).map_err(contradicts)?,
+            verdicts: collections::check_all_claims(&history).map_err(contradicts)?,
             history: Arc::new(history),
         });
     }
@@ -171,9 +171,9 @@ fn calls(
                 .to_owned(),
         );
     }
-    let verdict = collections::judge(&history, promise).map_err(contradicts)?;
+    let verdict = collections::check(&history, promise).map_err(contradicts)?;
     let history = Arc::new(history);
-    Ok(HistoryVerdicts::OneClaim(Box::new(Judged {
+    Ok(HistoryVerdicts::OneClaim(Box::new(CheckedHistory {
         history,
         verdict,
     })))

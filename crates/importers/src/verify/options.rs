@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Claim, Judged,
+    CheckedHistory, Claim,
     registers::Budget,
     sequential::{Exchange, SequentialHistory},
     transactions::Level,
@@ -35,7 +35,7 @@ pub trait OwnModel {
         file: &str,
         history: SequentialHistory,
         budget: Budget,
-    ) -> Result<Judged<Exchange>, Error>;
+    ) -> Result<CheckedHistory<Exchange>, Error>;
 }
 
 /// The options of [`verify`](super::verify). Most are flags of `sibcheck verify`, whose help describes them.

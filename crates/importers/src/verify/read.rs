@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers::{AnyJudged, Claim, Outcome, format::AnyHistory, history::OpId};
+use sibcheck_checkers::{AnyCheckedHistory, Claim, Outcome, format::AnyHistory, history::OpId};
 
 use super::{
     ClaimOrLevel, Error, HistoryVerdicts, Input, Options,
@@ -85,7 +85,7 @@ fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
 }
 
 /// Withholds a valid verdict on such a claim if no client has a second operation, since nothing could have broken it.
-fn demand_sessions(checked: &mut dyn AnyJudged) {
+fn demand_sessions(checked: &mut dyn AnyCheckedHistory) {
     let mut clients = BTreeSet::new();
     let has_session =
         OpId::all(checked.operations()).any(|op| !clients.insert(checked.operation(op).client));

@@ -1,6 +1,6 @@
 //! A file that was read and checked under one set of options.
 
-use sibcheck_checkers::{AnyJudged, Invariant, Outcome};
+use sibcheck_checkers::{AnyCheckedHistory, Invariant, Outcome};
 
 use super::{HistoryVerdicts, ImportSource, Input, Options, Verification};
 use crate::{
@@ -48,7 +48,7 @@ impl<'a> Reading<'a> {
     }
 
     /// The history with its verdict, unless all claims were checked.
-    pub(super) fn checked(&self) -> Option<&dyn AnyJudged> {
+    pub(super) fn checked(&self) -> Option<&dyn AnyCheckedHistory> {
         match &self.verification.found {
             HistoryVerdicts::OneClaim(checked) => Some(&**checked),
             _ => None,
@@ -57,7 +57,7 @@ impl<'a> Reading<'a> {
 
     /// The name of the object, such as `register`.
     pub(super) fn object(&self) -> &'static str {
-        self.checked().map_or("", AnyJudged::object)
+        self.checked().map_or("", AnyCheckedHistory::object)
     }
 
     /// Whether the file was checked as a register, although the user has not said that it is one.
@@ -86,7 +86,10 @@ impl<'a> Reading<'a> {
 
     /// Whether a value was read that nobody wrote.
     pub(super) fn has_garbage_read(&self) -> bool {
-        let mut violations = self.checked().into_iter().flat_map(AnyJudged::violations);
+        let mut violations = self
+            .checked()
+            .into_iter()
+            .flat_map(AnyCheckedHistory::violations);
         violations.any(|each| {
             each.invariant == Invariant::NoThinAir || each.explanation().kind.is_garbage_read()
         })

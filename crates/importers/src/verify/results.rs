@@ -3,8 +3,8 @@
 use std::{io, sync::Arc};
 
 use sibcheck_checkers::{
-    AnyJudged, History, Outcome, by_claim::ByClaim, collections, format::FormatError, registers,
-    strongest::Strongest,
+    AnyCheckedHistory, History, Outcome, by_claim::ByClaim, collections, format::FormatError,
+    registers, strongest::Strongest,
 };
 
 use super::ImportSource;
@@ -23,7 +23,7 @@ pub struct Verification {
 #[derive(Debug)]
 pub enum HistoryVerdicts {
     /// The verdict on one claim.
-    OneClaim(Box<dyn AnyJudged>),
+    OneClaim(Box<dyn AnyCheckedHistory>),
     /// The verdicts on every claim, for a history of siblings.
     Strongest {
         /// The history.

@@ -4,7 +4,7 @@
 use std::fmt::{self, Write};
 
 use sibcheck_base::{outside::Outside, sorting::Order};
-use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs};
+use sibcheck_checkers::{AnyCheckedHistory, Outcome, history::TimeNs};
 use textwrap::core::display_width;
 
 use crate::{
@@ -24,7 +24,11 @@ const MIN_TEXT_COLUMNS: usize = 28;
 const MAX_NAME_LENGTH: usize = 8;
 
 /// Draws the first violation, with an empty line below it. It is empty unless diagrams are wanted, and this one fits.
-pub(super) fn picture(checked: &dyn AnyJudged, trace: &str, canvas: Option<Canvas>) -> String {
+pub(super) fn picture(
+    checked: &dyn AnyCheckedHistory,
+    trace: &str,
+    canvas: Option<Canvas>,
+) -> String {
     let mut text = String::new();
     let Some(canvas) = canvas else {
         return text;

@@ -3,8 +3,8 @@
 use std::fmt::{self, Write};
 
 use sibcheck_checkers::{
-    AnyJudged, ObjectModel, Outcome, display, explanation::MomentKind, judged::ViolationRef,
-    verdict::Reason,
+    AnyCheckedHistory, ObjectModel, Outcome, checked_history::ViolationRef, display,
+    explanation::MomentKind, verdict::Reason,
 };
 
 use crate::levels::{self, Levels};
@@ -15,7 +15,7 @@ use crate::{unchecked_invariants::UncheckedInvariants, weaker_claims::kept};
 /// Writes the verdict, which `scope` follows, the violations with the picture if there is one, and what was tested.
 pub(super) fn write_history(
     out: &mut String,
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     (picture, scope): (&str, &str),
     others: Others,
     width: usize,
@@ -94,7 +94,7 @@ pub(super) enum Others {
 /// Writes the leading violation in full, and the others in short. A picture replaces its steps.
 pub(super) fn write_violations(
     out: &mut String,
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     picture: &str,
     others: Others,
     width: usize,
@@ -111,7 +111,7 @@ pub(super) fn write_violations(
 
 /// The violation that a report leads with, and the others.
 pub(super) fn lead_and_others(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
 ) -> Option<(ViolationRef<'_>, Vec<ViolationRef<'_>>)> {
     let mut violations = checked.violations();
     let lead = (!violations.is_empty()).then(|| violations.remove(checked.lead()))?;
@@ -250,7 +250,7 @@ impl Others {
 /// Writes what could not be tested, and why.
 pub(super) fn write_unknown(
     out: &mut String,
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     width: usize,
 ) -> fmt::Result {
     let all = checked.unknown();

@@ -29,13 +29,13 @@ mod text;
 #[cfg(feature = "command-line")]
 mod verify;
 
-use sibcheck_checkers::AnyJudged;
+use sibcheck_checkers::AnyCheckedHistory;
 
 #[cfg(feature = "command-line")]
 pub(super) use commands::Human;
 
 /// A verdict and its evidence.
-pub fn verdict(checked: &dyn AnyJudged, width: usize) -> String {
+pub fn verdict(checked: &dyn AnyCheckedHistory, width: usize) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
     let _ = history::write_history(

@@ -6,7 +6,8 @@ use std::{
 };
 
 use sibcheck_checkers::{
-    History, Judged, Object, Outcome, Verdict, Violation, by_claim::ByClaim, strongest::Strongest,
+    CheckedHistory, History, Object, Outcome, Verdict, Violation, by_claim::ByClaim,
+    strongest::Strongest,
 };
 
 use super::history::{Others, write_unknown, write_violations};
@@ -80,8 +81,8 @@ pub(super) fn write_claims<A: Object>(
     Ok(())
 }
 
-fn with_history<A: Object>(history: &Arc<History<A>>, verdict: Verdict<A>) -> Judged<A> {
-    Judged {
+fn with_history<A: Object>(history: &Arc<History<A>>, verdict: Verdict<A>) -> CheckedHistory<A> {
+    CheckedHistory {
         history: Arc::clone(history),
         verdict,
     }

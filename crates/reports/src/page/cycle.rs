@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use sibcheck_checkers::{
-    AnyJudged, Object as _, display, history::OpId, transactions::Transaction,
+    AnyCheckedHistory, Object as _, display, history::OpId, transactions::Transaction,
 };
 
 use super::diagram::short;
@@ -17,7 +17,7 @@ const GAP: i32 = 40;
 const LINE: usize = 58;
 
 /// The cycle of a violation, with the reason for each edge; `None` if the violation is no cycle.
-pub(super) fn cycle(checked: &dyn AnyJudged, at: usize, name: &str) -> Option<Markup> {
+pub(super) fn cycle(checked: &dyn AnyCheckedHistory, at: usize, name: &str) -> Option<Markup> {
     let violation = checked.of::<Transaction>()?.verdict.violations.get(at)?;
     let edges = violation.finding.cycle();
     edges.first()?;

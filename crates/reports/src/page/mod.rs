@@ -28,7 +28,7 @@ pub use library::of_script;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_campaign::{CheckedRun, ObservedRun, logs::LogViolation};
-use sibcheck_checkers::{AnyJudged, Outcome};
+use sibcheck_checkers::{AnyCheckedHistory, Outcome};
 
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
@@ -85,7 +85,7 @@ fn log_title(violation: &LogViolation) -> String {
 }
 
 /// The headline of the violation that the report leads with.
-fn title(checked: &dyn AnyJudged) -> Option<String> {
+fn title(checked: &dyn AnyCheckedHistory) -> Option<String> {
     checked
         .violations()
         .get(checked.lead())

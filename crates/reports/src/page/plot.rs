@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use sibcheck_base::numbers::{count, thousands};
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     explanation::moment,
     history::{Clock, OpId},
 };
@@ -76,7 +76,7 @@ fn height(times: u64, most: u64) -> i32 {
 const MIN_RESPONSES: u64 = 20;
 
 /// How long clients waited for responses.
-pub(super) fn latencies(checked: &dyn AnyJudged) -> Markup {
+pub(super) fn latencies(checked: &dyn AnyCheckedHistory) -> Markup {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
     let first = checked
         .steps(&OpId::all(checked.operations().min(1)).collect::<Vec<_>>())

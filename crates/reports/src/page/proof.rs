@@ -9,8 +9,8 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::Situations;
 use sibcheck_checkers::{
-    AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::MomentKind,
-    judged::ViolationRef,
+    AnyCheckedHistory, CheckedHistory, History, Object, Outcome, by_claim::ByClaim,
+    checked_history::ViolationRef, explanation::MomentKind,
 };
 
 use crate::{
@@ -43,7 +43,7 @@ struct RunTrace {
 }
 
 impl RunTrace {
-    fn read(checked: &dyn AnyJudged, trace: &str) -> Self {
+    fn read(checked: &dyn AnyCheckedHistory, trace: &str) -> Self {
         Self {
             trace: Trace::read(trace, checked),
             states: States::read(trace),
@@ -52,13 +52,18 @@ impl RunTrace {
         }
     }
 
-    fn picture(&self, checked: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Picture {
+    fn picture(
+        &self,
+        checked: &dyn AnyCheckedHistory,
+        violation: Option<usize>,
+        scope: Scope,
+    ) -> Picture {
         Picture::of(checked, violation, (&self.trace, &self.states), scope)
     }
 }
 
 /// A checked history: its violations, or what was tested. `at` tells apart the sections of a page.
-pub(super) fn checked_history(checked: &dyn AnyJudged, text: &str, at: usize) -> Markup {
+pub(super) fn checked_history(checked: &dyn AnyCheckedHistory, text: &str, at: usize) -> Markup {
     let run = RunTrace {
         linked_proof: (!text.is_empty()).then(|| format!("p{at}")),
         ..RunTrace::read(checked, text)
@@ -86,7 +91,7 @@ pub(super) fn checked_history(checked: &dyn AnyJudged, text: &str, at: usize) ->
 }
 
 /// The details of a violation, its pictures and its steps.
-fn violation(checked: &dyn AnyJudged, at: usize, run: &RunTrace, name: &str) -> Markup {
+fn violation(checked: &dyn AnyCheckedHistory, at: usize, run: &RunTrace, name: &str) -> Markup {
     let violations = checked.violations();
     let Some(violated) = violations.get(at) else {
         return html! {};
@@ -131,7 +136,7 @@ fn figure(picture: &Picture, name: &str, label: &str) -> Markup {
 
 /// The steps and faults of a proof as a table, with all of their text. If it `is_linked`, they lead to the timeline.
 fn steps(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     at: usize,
     picture: &Picture,
     name: &str,
@@ -183,7 +188,7 @@ fn steps(
 }
 
 /// How the siblings of the key came to be, or how a value got through the nodes.
-fn origins(checked: &dyn AnyJudged, trace: &Trace) -> Markup {
+fn origins(checked: &dyn AnyCheckedHistory, trace: &Trace) -> Markup {
     let versions = Versions::of(checked, 0);
     let way = Way::of(checked, 0, trace);
     html! {
@@ -222,7 +227,7 @@ fn origins(checked: &dyn AnyJudged, trace: &Trace) -> Markup {
 }
 
 fn others(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     violations: &[ViolationRef<'_>],
     run: &RunTrace,
     at: usize,
@@ -248,7 +253,7 @@ fn others(
     }
 }
 
-fn without_violation(checked: &dyn AnyJudged, run: &RunTrace, at: usize) -> Markup {
+fn without_violation(checked: &dyn AnyCheckedHistory, run: &RunTrace, at: usize) -> Markup {
     let picture = run.picture(checked, None, Scope::Proof);
     html! {
         p.subject { "claim " (checked.claim_name()) }
@@ -259,7 +264,7 @@ fn without_violation(checked: &dyn AnyJudged, run: &RunTrace, at: usize) -> Mark
     }
 }
 
-fn untested(checked: &dyn AnyJudged) -> Markup {
+fn untested(checked: &dyn AnyCheckedHistory) -> Markup {
     html! {
         @if !checked.unknown().is_empty() {
             h2 { "Not tested" }
@@ -269,7 +274,7 @@ fn untested(checked: &dyn AnyJudged) -> Markup {
 }
 
 /// What the history exercised.
-fn history(checked: &dyn AnyJudged) -> Markup {
+fn history(checked: &dyn AnyCheckedHistory) -> Markup {
     let exercised = checked.exercised();
     let mut situations = Situations::default();
     situations.add_history(checked);
@@ -296,7 +301,7 @@ pub(super) fn by_claim<A: Object>(
             @for verdict in verdicts.undecided() { li { "undecided: " (verdict.claim) } }
         }
         @for (place, verdict) in failing.into_iter().enumerate() {
-            @let checked = Judged { history: Arc::clone(history), verdict: verdict.clone() };
+            @let checked = CheckedHistory { history: Arc::clone(history), verdict: verdict.clone() };
             @let title = title(&checked);
             h2 { "fails: " (verdict.claim) " (" (A::summary(verdict.claim)) ")" }
             @if checked.outcome() == Outcome::Violated {

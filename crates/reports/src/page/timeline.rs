@@ -5,7 +5,7 @@
 use maud::{Markup, html};
 use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_checkers::{
-    AnyJudged, Invariant,
+    AnyCheckedHistory, Invariant,
     history::{OpId, Status, TimeNs},
     registers::{self, LongestOrder},
     sequential::Exchange,
@@ -36,7 +36,7 @@ struct OperationRow {
 }
 
 /// The timeline of the violation at a position. `around` is the picture of the operations near its proof.
-pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> Markup {
+pub(super) fn timeline(checked: &dyn AnyCheckedHistory, at: usize, around: &Picture) -> Markup {
     let (rows, caption) =
         longest_order(checked, at).unwrap_or_else(|| (nearest(around), String::new()));
     let interval = |row: &OperationRow| {
@@ -96,7 +96,10 @@ pub(super) fn timeline(checked: &dyn AnyJudged, at: usize, around: &Picture) -> 
 
 /// The end of the longest valid order and the operations that cannot follow it, with a caption. `None` unless a
 /// register or a model is not linearizable.
-fn longest_order(checked: &dyn AnyJudged, at: usize) -> Option<(Vec<OperationRow>, String)> {
+fn longest_order(
+    checked: &dyn AnyCheckedHistory,
+    at: usize,
+) -> Option<(Vec<OperationRow>, String)> {
     let (last, length, refused, is_longest) = if let Some(model) = checked.of::<Exchange>() {
         let end = model.verdict.violations.get(at)?.finding.clone();
         (end.order, end.length, end.refused, true)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers::{AnyJudged, history::Action, verdict::SiblingFinding};
+use sibcheck_checkers::{AnyCheckedHistory, history::Action, verdict::SiblingFinding};
 
 use super::steps::Steps;
 
@@ -30,7 +30,11 @@ impl Relation {
 }
 
 /// The relations between the steps of the violation at a position, by the later step.
-pub(super) fn of(checked: &dyn AnyJudged, violation: usize, steps: &Steps) -> Vec<Relation> {
+pub(super) fn of(
+    checked: &dyn AnyCheckedHistory,
+    violation: usize,
+    steps: &Steps,
+) -> Vec<Relation> {
     let mut found: BTreeSet<(usize, usize, Reason)> = BTreeSet::new();
     for link in checked.links(violation) {
         if let (Some(from), Some(to)) = (steps.number(link.from), steps.number(link.to)) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sibcheck_base::numbers::count;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     explanation::MomentKind,
     history::{self, FaultKind, Party, TimeNs},
 };
@@ -110,7 +110,7 @@ pub(super) struct DrawnFault<'j> {
 
 /// The faults that the proof lists, or those that affected something while these operations were in flight.
 pub(super) fn of<'j>(
-    checked: &'j dyn AnyJudged,
+    checked: &'j dyn AnyCheckedHistory,
     violation: Option<usize>,
     steps: &Steps,
 ) -> Vec<DrawnFault<'j>> {

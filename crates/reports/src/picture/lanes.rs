@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     history::{FaultKind, Name, Party},
 };
 
 use super::{Lane, faults::DrawnFault, steps::Steps, trace::TraceMessage};
 
 pub(super) fn of(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     steps: &Steps,
     faults: &[DrawnFault<'_>],
     messages: &[&TraceMessage],
@@ -69,7 +69,7 @@ pub(super) fn of(
     lanes.map(|party| lane(checked, party)).collect()
 }
 
-fn lane(checked: &dyn AnyJudged, party: Party) -> Lane {
+fn lane(checked: &dyn AnyCheckedHistory, party: Party) -> Lane {
     let name = match party {
         Party::Client(client) => checked.clients().get(client as usize),
         Party::Node(node) => checked.nodes().get(node as usize),

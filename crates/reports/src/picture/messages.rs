@@ -11,7 +11,7 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     history::{Party, TimeNs},
 };
 
@@ -85,7 +85,7 @@ const MAX_TRIGGERS: usize = 4;
 
 /// The messages to draw from a span of time, each with its label.
 pub(super) fn of<'t>(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     trace: &'t Trace,
     (steps, states): (&Steps, &Changes),
     ((begin, end), scope): ((TimeNs, TimeNs), Scope),
@@ -195,7 +195,7 @@ fn without_ids(content: &Json) -> Json {
 
 /// The requests and responses of the drawn operations by position. Requests after an operation's first have a label.
 fn of_steps(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     steps: &Steps,
     all: &[(usize, &TraceMessage)],
 ) -> BTreeMap<usize, String> {
@@ -254,7 +254,7 @@ fn triggers<'t>(
 
 /// The messages that happened before the response of some step of the proof. O(messages · log).
 fn causal_past(
-    checked: &dyn AnyJudged,
+    checked: &dyn AnyCheckedHistory,
     steps: &Steps,
     between: &[(usize, &TraceMessage)],
 ) -> BTreeSet<usize> {
@@ -282,7 +282,7 @@ fn causal_past(
 }
 
 /// The positions of the messages by which a later step of the proof could first know of a write.
-fn ways(checked: &dyn AnyJudged, trace: &Trace, steps: &Steps) -> BTreeSet<usize> {
+fn ways(checked: &dyn AnyCheckedHistory, trace: &Trace, steps: &Steps) -> BTreeSet<usize> {
     let proof: Vec<_> = steps
         .drawn
         .iter()

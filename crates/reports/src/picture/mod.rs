@@ -15,7 +15,7 @@ mod versions;
 mod ways;
 
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     explanation::moment,
     history::{Clock, OpId, Party, Status, TimeNs},
 };
@@ -139,7 +139,7 @@ impl Picture {
     /// Draws the violation at a position, or the first operations if there is none.
     /// O(operations · log + lines of the trace).
     pub fn of(
-        checked: &dyn AnyJudged,
+        checked: &dyn AnyCheckedHistory,
         violation: Option<usize>,
         (trace, states): (&Trace, &States),
         scope: Scope,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use sibcheck_checkers::{
-    AnyJudged, display,
+    AnyCheckedHistory, display,
     history::{Name, TimeNs},
 };
 
@@ -46,7 +46,7 @@ impl States {
     /// The last `max` changes in a span of time that concern the steps. Earlier states count as changes at its start.
     pub(super) fn during(
         &self,
-        checked: &dyn AnyJudged,
+        checked: &dyn AnyCheckedHistory,
         steps: &Steps,
         (begin, end): (TimeNs, TimeNs),
         max: usize,

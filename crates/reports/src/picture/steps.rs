@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged, display,
+    AnyCheckedHistory, display,
     explanation::MomentKind,
     history::{Action, Clock, OpId, Party, TimeNs},
     verdict::{Difference, SiblingFinding},
@@ -30,7 +30,11 @@ pub(super) struct Steps {
 }
 
 impl Steps {
-    pub(super) fn of(checked: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Self {
+    pub(super) fn of(
+        checked: &dyn AnyCheckedHistory,
+        violation: Option<usize>,
+        scope: Scope,
+    ) -> Self {
         let mut proof = Vec::new();
         let mut expected = BTreeMap::new();
         if let Some(at) = violation {
@@ -68,7 +72,7 @@ impl Steps {
     /// The operations as bars in their lanes.
     pub(super) fn bars(
         &self,
-        checked: &dyn AnyJudged,
+        checked: &dyn AnyCheckedHistory,
         place: &impl Fn(Party) -> Option<usize>,
     ) -> Vec<Bar> {
         let bar = |&op: &OpId| {
@@ -102,7 +106,7 @@ const MAX_DIFFERING: usize = 4;
 
 /// The writes of which only one of two reads knows, if that is what is wrong. They are no part of the proof, but tell
 /// how the difference came about.
-fn differing(checked: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
+fn differing(checked: &dyn AnyCheckedHistory, violation: usize) -> Vec<OpId> {
     let siblings = checked.of::<Action>();
     let finding = siblings.map(|siblings| &siblings.verdict.violations[violation].finding);
     match finding {
@@ -118,7 +122,7 @@ fn differing(checked: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
 const MAX_OTHER_WRITES: usize = 3;
 
 /// The other writes of the proof's keys up to its end, if they are few. Shrinking has kept them, so they matter.
-fn other_writes(checked: &dyn AnyJudged, proof: &[OpId]) -> Vec<OpId> {
+fn other_writes(checked: &dyn AnyCheckedHistory, proof: &[OpId]) -> Vec<OpId> {
     let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
     let (_, end) = span(checked, proof);
     let others = OpId::all(checked.operations()).filter(|op| {
@@ -137,7 +141,7 @@ fn other_writes(checked: &dyn AnyJudged, proof: &[OpId]) -> Vec<OpId> {
 }
 
 /// The operations nearest to a proof, those on its keys first. O(operations · log).
-fn around(checked: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
+fn around(checked: &dyn AnyCheckedHistory, proof: &[OpId], most: usize) -> Vec<OpId> {
     if most == 0 || proof.is_empty() {
         return Vec::new();
     }
@@ -156,7 +160,7 @@ fn around(checked: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
 }
 
 /// From the first invocation of these operations to the last time at which something was learnt of them.
-fn span(checked: &dyn AnyJudged, drawn: &[OpId]) -> (TimeNs, TimeNs) {
+fn span(checked: &dyn AnyCheckedHistory, drawn: &[OpId]) -> (TimeNs, TimeNs) {
     let operations = drawn.iter().map(|op| checked.operation(*op));
     let ends = operations
         .clone()

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::annotation;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     history::{FaultKind, Name, Party, TimeNs},
 };
 
@@ -118,7 +118,7 @@ pub(super) const MAX_LINES: usize = 200_000;
 impl Trace {
     /// Reads the first lines of a trace. If it has no messages, those that the history's faults name are used.
     /// O(length).
-    pub fn read(text: &str, checked: &dyn AnyJudged) -> Self {
+    pub fn read(text: &str, checked: &dyn AnyCheckedHistory) -> Self {
         let parties = Parties::of(checked);
         let mut reader = TraceReader::default();
         for line in annotation::events(text).take(MAX_LINES) {
@@ -142,7 +142,7 @@ impl Trace {
     }
 
     /// The messages of which a history itself says that a fault hit them.
-    fn of_faults(checked: &dyn AnyJudged) -> Self {
+    fn of_faults(checked: &dyn AnyCheckedHistory) -> Self {
         let mut messages = Vec::new();
         for fault in checked.faults() {
             let (fate, arrives) = match fault.kind {
@@ -183,7 +183,7 @@ impl Trace {
 struct Parties<'j>(BTreeMap<&'j str, Party>);
 
 impl<'j> Parties<'j> {
-    fn of(checked: &'j dyn AnyJudged) -> Self {
+    fn of(checked: &'j dyn AnyCheckedHistory) -> Self {
         let clients = (0..).map(Party::Client).zip(checked.clients());
         let nodes = (0..).map(Party::Node).zip(checked.nodes());
         let named = clients.chain(nodes);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use sibcheck_checkers::{
-    AnyJudged, Judged, display,
+    AnyCheckedHistory, CheckedHistory, display,
     history::{Action, Name, OpId, Operation, ReportedClock, Sibling, Status, Version, Write},
     object_model::ObjectModel,
 };
@@ -71,7 +71,7 @@ type Pairs = BTreeSet<(usize, usize)>;
 impl Versions {
     /// The versions of the key that a violation is about. `None` for other objects than siblings, and where writes
     /// have no contexts. O(operations + versions³).
-    pub fn of(checked: &dyn AnyJudged, violation: usize) -> Option<Self> {
+    pub fn of(checked: &dyn AnyCheckedHistory, violation: usize) -> Option<Self> {
         let siblings = checked.of::<Action>()?;
         let history = &siblings.history;
         if history.header.model != ObjectModel::Context {
@@ -117,7 +117,7 @@ impl Versions {
     }
 }
 
-fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> StoredVersion {
+fn stored(siblings: &CheckedHistory, op: OpId, may_be_replaced: bool) -> StoredVersion {
     let history = &siblings.history;
     let operation = &history.operations[op.at()];
     let node = |node: u32| history.nodes.get(node as usize).map(Name::to_string);
@@ -157,7 +157,7 @@ fn stored(siblings: &Judged, op: OpId, may_be_replaced: bool) -> StoredVersion {
     }
 }
 
-fn written(siblings: &Judged, op: OpId) -> Option<&Write> {
+fn written(siblings: &CheckedHistory, op: OpId) -> Option<&Write> {
     match &siblings.history.operations[op.at()].action {
         Action::Write(write) => Some(write),
         Action::Read(_) => None,
@@ -165,7 +165,7 @@ fn written(siblings: &Judged, op: OpId) -> Option<&Write> {
 }
 
 /// Whether a returned sibling is what an operation wrote.
-fn is_of(siblings: &Judged, op: OpId, sibling: &Sibling) -> bool {
+fn is_of(siblings: &CheckedHistory, op: OpId, sibling: &Sibling) -> bool {
     written(siblings, op).is_some_and(|write| {
         sibling.tombstone == write.tombstone
             && sibling.value.tag == write.value.tag
@@ -174,7 +174,7 @@ fn is_of(siblings: &Judged, op: OpId, sibling: &Sibling) -> bool {
 }
 
 /// Which versions the writer of which had seen, by the responses that its context was made of.
-fn by_context(siblings: &Judged, writes: &[OpId]) -> Pairs {
+fn by_context(siblings: &CheckedHistory, writes: &[OpId]) -> Pairs {
     let mut pairs = Pairs::new();
     for (by, op) in writes.iter().enumerate() {
         let sources = written(siblings, *op).map_or(&[][..], |write| &write.sources[..]);
@@ -198,7 +198,7 @@ fn by_context(siblings: &Judged, writes: &[OpId]) -> Pairs {
 }
 
 /// Which versions have a clock above which others.
-fn by_clock(siblings: &Judged, writes: &[OpId]) -> Pairs {
+fn by_clock(siblings: &CheckedHistory, writes: &[OpId]) -> Pairs {
     let versions: Vec<Option<&Version>> = writes
         .iter()
         .map(|op| written(siblings, *op)?.version.as_ref())
@@ -245,7 +245,11 @@ fn needed(pairs: &Pairs) -> Pairs {
 }
 
 /// The first finding of a checker that two clocks of this key do not say what the contexts say.
-fn disagreement(checked: &dyn AnyJudged, key: u32, writes: &[OpId]) -> Option<Disagreement> {
+fn disagreement(
+    checked: &dyn AnyCheckedHistory,
+    key: u32,
+    writes: &[OpId],
+) -> Option<Disagreement> {
     let name = checked.keys().get(key as usize)?;
     let violations = checked.violations();
     let mut of_clocks = violations

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged, collections, display,
+    AnyCheckedHistory, collections, display,
     history::{Name, OpId, Party, TimeNs},
 };
 
@@ -89,7 +89,7 @@ pub struct Hop {
 impl Way {
     /// The way of the value that a violation is about, of a set or a broadcast. `None` for other objects, and if
     /// nodes exchanged no message that shows the value.
-    pub fn of(checked: &dyn AnyJudged, violation: usize, trace: &Trace) -> Option<Self> {
+    pub fn of(checked: &dyn AnyCheckedHistory, violation: usize, trace: &Trace) -> Option<Self> {
         let history = &checked.of::<collections::Action>()?.history;
         let is_set = matches!(
             history.tables.model,

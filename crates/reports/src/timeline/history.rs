@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     explanation::MomentKind,
     history::{FaultKind, FaultRecord, Name, OpId, TimeNs},
 };
@@ -15,7 +15,7 @@ use super::{Category, FROM, TO, TimelineRow};
 type PlacedRow = (usize, TimelineRow);
 
 /// Merges the rows of a history into those of its trace.
-pub(super) fn merge(checked: &dyn AnyJudged, traced: Vec<TimelineRow>) -> Vec<TimelineRow> {
+pub(super) fn merge(checked: &dyn AnyCheckedHistory, traced: Vec<TimelineRow>) -> Vec<TimelineRow> {
     let faults = checked
         .faults()
         .iter()
@@ -86,7 +86,7 @@ fn of_fault(fault: &FaultRecord, nodes: &[Name]) -> Vec<TimelineRow> {
 }
 
 /// The steps of the leading violation. An operation has a row before its request, and one after its response.
-fn steps(checked: &dyn AnyJudged, traced: &[TimelineRow]) -> Vec<PlacedRow> {
+fn steps(checked: &dyn AnyCheckedHistory, traced: &[TimelineRow]) -> Vec<PlacedRow> {
     let moments = checked.timeline(checked.lead()).moments;
     let expected: BTreeMap<OpId, String> = checked.expected(checked.lead()).into_iter().collect();
     let number = |op| {

@@ -14,7 +14,7 @@ mod trace;
 use std::fmt::{self, Write as _};
 
 use sibcheck_base::outside::Outside;
-use sibcheck_checkers::AnyJudged;
+use sibcheck_checkers::AnyCheckedHistory;
 
 pub use notes::{causes, last_steps, notes};
 #[cfg(feature = "command-line")]
@@ -98,7 +98,7 @@ impl fmt::Display for TimelineRow {
 }
 
 /// The rows of a run. O(length of the trace + operations · log).
-pub(crate) fn rows(checked: &dyn AnyJudged, trace: &str) -> Vec<TimelineRow> {
+pub(crate) fn rows(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<TimelineRow> {
     let rows = trace
         .lines()
         .filter_map(|line| trace::row(line, checked.nodes()));
@@ -106,7 +106,7 @@ pub(crate) fn rows(checked: &dyn AnyJudged, trace: &str) -> Vec<TimelineRow> {
 }
 
 /// The timeline of a run as text, with a line for each event.
-pub fn text(checked: &dyn AnyJudged, trace: &str) -> String {
+pub fn text(checked: &dyn AnyCheckedHistory, trace: &str) -> String {
     let mut text = String::new();
     for row in rows(checked, trace) {
         // Writing to a string cannot fail.

@@ -2,7 +2,7 @@
 
 use sibcheck_base::{numbers::count, outside::Outside, traceback};
 use sibcheck_campaign::annotation::{self, Annotation, AnnotationKind};
-use sibcheck_checkers::{AnyJudged, explanation::moment, history::Clock};
+use sibcheck_checkers::{AnyCheckedHistory, explanation::moment, history::Clock};
 
 use crate::words::{shortened, wrapped};
 
@@ -11,7 +11,7 @@ const MAX_FILE_NOTES: usize = 4;
 const MAX_NOTE_LENGTH: usize = 400;
 
 /// The notes on a run, one line each.
-pub fn notes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
+pub fn notes(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
     let mut notes = on_files(checked, trace);
     notes.extend(first_thread_error(trace));
     notes.extend(annotation::of_kind(trace, AnnotationKind::Limit).map(|limit| limit.text));
@@ -27,7 +27,7 @@ pub fn notes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
 }
 
 /// Those notes that may explain a finding: what faults did to files, and the first error of a thread.
-pub fn causes(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
+pub fn causes(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
     let all = on_files(checked, trace)
         .into_iter()
         .chain(first_thread_error(trace));
@@ -51,7 +51,7 @@ fn first_thread_error(trace: &str) -> Option<String> {
 }
 
 /// The last operations of a run that a failure has ended, with the faults among and after them.
-pub fn last_steps(checked: &dyn AnyJudged, most: usize, width: usize) -> String {
+pub fn last_steps(checked: &dyn AnyCheckedHistory, most: usize, width: usize) -> String {
     let mut text = match checked.operations() {
         0 => "it failed before the first operation".to_owned(),
         all if all > most => format!(
@@ -67,7 +67,7 @@ pub fn last_steps(checked: &dyn AnyJudged, most: usize, width: usize) -> String 
 }
 
 /// The last effects on files before the proof ends.
-fn on_files(checked: &dyn AnyJudged, trace: &str) -> Vec<String> {
+fn on_files(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
     let violations = checked.violations();
     let evidence = violations
         .get(checked.lead())

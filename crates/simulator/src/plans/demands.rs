@@ -7,7 +7,7 @@
 //! first one waits as long, so that the nodes can elect a leader.
 
 use sibcheck_checkers::{
-    AnyJudged,
+    AnyCheckedHistory,
     history::{OpId, Status},
 };
 
@@ -45,7 +45,7 @@ pub enum Denied {
 impl Demand {
     /// The first operation that was refused or not answered. With a custom dialect, a write may be refused if
     /// the key was written before.
-    pub fn denied(&self, checked: &dyn AnyJudged) -> Option<Denied> {
+    pub fn denied(&self, checked: &dyn AnyCheckedHistory) -> Option<Denied> {
         let mut denied = OpId::all(checked.operations()).filter_map(|op| {
             let operation = checked.operation(op);
             let written = |key| {
@@ -66,7 +66,7 @@ impl Demand {
     }
 
     /// The number of refused writes, and the number of all writes.
-    pub fn refused(checked: &dyn AnyJudged) -> (usize, usize) {
+    pub fn refused(checked: &dyn AnyCheckedHistory) -> (usize, usize) {
         let writes = OpId::all(checked.operations())
             .map(|op| checked.operation(op))
             .filter(|op| op.is_write);

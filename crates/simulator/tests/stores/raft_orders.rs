@@ -336,7 +336,7 @@ fn play(store: &str, nodes: usize, first_disk: u64, seed: u64) -> (Outcome, bool
     let AnyHistory::Registers(history) = read_recorded(text.as_bytes()).unwrap() else {
         panic!("no registers: {text}");
     };
-    let verdict = registers::judge(&history, registers::Budget::default()).unwrap();
+    let verdict = registers::check(&history, registers::Budget::default()).unwrap();
     (verdict.outcome, goes_on)
 }
 

@@ -19,7 +19,7 @@ fn plan(shape: &Shape, seed: u64) -> Plan {
 
 /// The outcome of a run, and the invariants that it violates.
 fn check_run<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invariant>) {
-    let verdict = A::judge(&recorded.history, plan.promise()).unwrap();
+    let verdict = A::check(&recorded.history, plan.promise()).unwrap();
     let violated = verdict.violations.iter().map(|found| found.invariant);
     (verdict.outcome, violated.collect())
 }

@@ -1,6 +1,6 @@
 //! Finds the lines of an operation in its file. A history does not keep them, but keeps the times that they gave it.
 
-use sibcheck_checkers::{AnyJudged, history::OpId};
+use sibcheck_checkers::{AnyCheckedHistory, history::OpId};
 
 use super::{Operations, Position};
 use crate::import::mapping::nemesis::NemesisEvent;
@@ -66,7 +66,11 @@ impl Places {
     }
 
     /// The lines of an operation's invocation and completion, unless others share them. O(operations).
-    pub(crate) fn lines_of(&self, checked: &dyn AnyJudged, op: OpId) -> Option<[FileLine; 2]> {
+    pub(crate) fn lines_of(
+        &self,
+        checked: &dyn AnyCheckedHistory,
+        op: OpId,
+    ) -> Option<[FileLine; 2]> {
         let operation = checked.operation(op);
         let client = checked.clients()[operation.client as usize].as_str();
         let is_same = |place: &&OperationPlace| {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
     Claim, Invariant,
-    collections::{Action, Call, CollectionHistory, Model, Tables, judge},
+    collections::{Action, Call, CollectionHistory, Model, Tables, check},
     history::{self, Data, Header, OpId, Status},
     transactions::{self, Level},
 };
@@ -311,7 +311,7 @@ impl workloads::ReplicaObserver<Collections> for Clients {}
 /// The invariants of the weakest claim that a history violates.
 fn violated(history: &CollectionHistory) -> Vec<Invariant> {
     if history.tables.model != Model::Transactions {
-        let violations = judge(history, Claim::Eventual.into())
+        let violations = check(history, Claim::Eventual.into())
             .into_iter()
             .flat_map(|verdict| verdict.violations);
         return violations.map(|violation| violation.invariant).collect();

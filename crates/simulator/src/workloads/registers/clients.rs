@@ -8,9 +8,8 @@ use sibcheck_checkers::{
     history::{self, Header, OpId, Status},
     numbers::make_numbers_exact,
     registers::{
-        Budget,
+        Budget, check_claim,
         history::{Action, Interner, RegisterHistory, Tables, Time, ValueId},
-        judge_claim,
     },
 };
 
@@ -132,7 +131,7 @@ impl workloads::Clients<Registers> for Clients {
         let verdict = history
             .header
             .claim
-            .and_then(|claim| judge_claim(&history, claim, budget).ok());
+            .and_then(|claim| check_claim(&history, claim, budget).ok());
         let violations = verdict.into_iter().flat_map(|verdict| verdict.violations);
         violations.map(|violation| violation.invariant).collect()
     }

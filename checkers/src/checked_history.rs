@@ -1,4 +1,4 @@
-//! A judged history of any object, as campaigns, reports and corpora need it.
+//! A checked history of any object, as campaigns, reports and corpora need it.
 
 use std::{
     any::Any,
@@ -22,8 +22,8 @@ use crate::{
 
 /// A history and the verdict on it. The object is a store of siblings unless `A` names another.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Judged<A: Object = Action> {
-    /// The judged history.
+pub struct CheckedHistory<A: Object = Action> {
+    /// The checked history.
     pub history: Arc<History<A>>,
     /// The verdict on it.
     pub verdict: Verdict<A>,
@@ -32,11 +32,11 @@ pub struct Judged<A: Object = Action> {
 /// The properties of an operation that all objects have in common.
 #[derive(Clone, Copy, Debug)]
 pub struct OperationSummary<'j> {
-    /// Index into [`AnyJudged::clients`].
+    /// Index into [`AnyCheckedHistory::clients`].
     pub client: u32,
-    /// Index into [`AnyJudged::nodes`].
+    /// Index into [`AnyCheckedHistory::nodes`].
     pub node: u32,
-    /// Index into [`AnyJudged::keys`].
+    /// Index into [`AnyCheckedHistory::keys`].
     pub key: u32,
     /// When the client sent it.
     pub invoked: TimeNs,
@@ -59,10 +59,10 @@ impl OperationSummary<'_> {
     }
 }
 
-/// A violated invariant of a judged history.
+/// A violated invariant of a checked history.
 #[derive(Clone, Copy, Debug)]
 pub struct ViolationRef<'j> {
-    of: &'j dyn AnyJudged,
+    of: &'j dyn AnyCheckedHistory,
     at: usize,
     /// The violated invariant.
     pub invariant: Invariant,
@@ -96,8 +96,8 @@ impl ViolationRef<'_> {
     }
 }
 
-/// A judged history of any object.
-pub trait AnyJudged: Any + Debug + Send + Sync {
+/// A checked history of any object.
+pub trait AnyCheckedHistory: Any + Debug + Send + Sync {
     /// The name of the object.
     fn object(&self) -> &'static str;
 
@@ -211,17 +211,17 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     fn write_history(&self, writer: &mut dyn Write) -> io::Result<()>;
 
     /// Whether `other` holds the same history.
-    fn has_history_of(&self, other: &dyn AnyJudged) -> bool;
+    fn has_history_of(&self, other: &dyn AnyCheckedHistory) -> bool;
 }
 
-impl dyn AnyJudged {
-    /// The judged history with its type, if it is of the object `A`.
-    pub fn of<A: Object>(&self) -> Option<&Judged<A>> {
+impl dyn AnyCheckedHistory {
+    /// The checked history with its type, if it is of the object `A`.
+    pub fn of<A: Object>(&self) -> Option<&CheckedHistory<A>> {
         (self as &dyn Any).downcast_ref()
     }
 }
 
-impl<A: Object> Judged<A> {
+impl<A: Object> CheckedHistory<A> {
     /// The first violation, if it is the cause of the one at this position.
     fn cause(&self, at: usize) -> Option<&Violation<A>> {
         if A::harm(&self.verdict) == Some(at) {
@@ -244,7 +244,7 @@ impl<A: Object> Judged<A> {
     }
 }
 
-impl<A: Object> AnyJudged for Judged<A> {
+impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
     fn lead(&self) -> usize {
         A::harm(&self.verdict).unwrap_or(0)
     }
@@ -429,7 +429,7 @@ impl<A: Object> AnyJudged for Judged<A> {
         A::write_history(&self.history, writer)
     }
 
-    fn has_history_of(&self, other: &dyn AnyJudged) -> bool {
+    fn has_history_of(&self, other: &dyn AnyCheckedHistory) -> bool {
         let other = other.of::<A>();
         other.is_some_and(|other| other.history == self.history)
     }
