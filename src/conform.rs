@@ -128,7 +128,8 @@ fn check_demands(
             report.machine_was_busy = true;
             let checked = &observed.run.history;
             let why = checked
-                .unknown()
+                .verdict()
+                .unknown
                 .first()
                 .map(|unknown| checked.why(unknown));
             let result = CaseResult::Failed(why.unwrap_or_default());

@@ -426,7 +426,7 @@ impl SavedCase {
             unreachable!("one claim was checked");
         };
         let checked: Arc<dyn AnyCheckedHistory> = checked.into();
-        let expect = checked.header().expect.as_ref();
+        let expect = checked.metadata().header.expect.as_ref();
         let expected = expect.map(|expect| (expect.outcome, expect.invariants.as_slice()));
         Ok(compare(expected, &checked))
     }
@@ -509,9 +509,9 @@ pub(crate) fn compare(
     let anomalies = violations.iter().map(|violation| violation.anomaly);
     CaseVerdict {
         expected: expected.map(|_| describe(outcome, invariants.iter().map(|each| (*each).into()))),
-        found: describe(checked.outcome(), anomalies),
-        outcome: checked.outcome(),
-        as_expected: checked.outcome() == outcome
+        found: describe(checked.verdict().outcome, anomalies),
+        outcome: checked.verdict().outcome,
+        as_expected: checked.verdict().outcome == outcome
             && invariants.iter().all(|name| violated.contains(name)),
         evidence: Some(Arc::clone(checked)),
         trace: String::new(),

@@ -14,6 +14,7 @@ use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
     explanation::{Explanation, Moment, Timeline, last_moments, proof_steps},
+    figures::VerdictFigures,
     history::{self, Action, FaultRecord, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
@@ -31,12 +32,12 @@ pub struct CheckedHistory<A: Object = Action> {
 
 /// The properties of an operation that all objects have in common.
 #[derive(Clone, Copy, Debug)]
-pub struct OperationSummary<'j> {
-    /// Index into [`AnyCheckedHistory::clients`].
+pub struct OperationSummary<'c> {
+    /// Index into [`HistoryMetadata::clients`].
     pub client: u32,
-    /// Index into [`AnyCheckedHistory::nodes`].
+    /// Index into [`HistoryMetadata::nodes`].
     pub node: u32,
-    /// Index into [`AnyCheckedHistory::keys`].
+    /// Index into [`HistoryMetadata::keys`].
     pub key: u32,
     /// When the client sent it.
     pub invoked: TimeNs,
@@ -47,7 +48,7 @@ pub struct OperationSummary<'j> {
     /// True when it may change what is stored.
     pub is_write: bool,
     /// The earlier operations whose answers its context was made of.
-    pub sources: &'j [OpId],
+    pub sources: &'c [OpId],
 }
 
 impl OperationSummary<'_> {
@@ -61,60 +62,114 @@ impl OperationSummary<'_> {
 
 /// A violated invariant of a checked history.
 #[derive(Clone, Copy, Debug)]
-pub struct ViolationRef<'j> {
-    of: &'j dyn AnyCheckedHistory,
+pub struct ViolationRef<'c> {
+    proofs: &'c dyn Proofs,
     at: usize,
+    has_keys: bool,
     /// The violated invariant.
     pub invariant: Invariant,
     /// The kind of finding.
     pub anomaly: Anomaly,
     /// The key's name.
-    pub key: &'j Name,
+    pub key: &'c Name,
     /// The operations that prove it, in the order of their invocation.
-    pub evidence: &'j [OpId],
+    pub evidence: &'c [OpId],
 }
 
 impl ViolationRef<'_> {
     /// The violation in one sentence.
     pub fn sentence(&self) -> String {
-        self.of.sentence(self.at)
+        self.proofs.sentence(self.at)
     }
 
     /// The violation as reports show it.
     pub fn explanation(&self) -> Explanation {
-        self.of.explanation(self.at)
+        self.proofs.explanation(self.at)
     }
 
     /// Whether the object has several keys, each with its own state.
-    pub fn is_of_a_key(&self) -> bool {
-        self.of.has_keys()
+    pub const fn is_of_a_key(&self) -> bool {
+        self.has_keys
     }
 
     /// The proof in the order of time.
     pub fn timeline(&self) -> Timeline {
-        self.of.timeline(self.at)
+        self.proofs.timeline(self.at)
     }
+
+    /// The relations between the operations that prove it.
+    pub fn links(&self) -> Vec<Link> {
+        self.proofs.links(self.at)
+    }
+
+    /// What the answers that prove it should have been, by operation: what follows "it should", as in
+    /// `have 1 beside 2`.
+    pub fn expected(&self) -> Vec<(OpId, String)> {
+        self.proofs.expected(self.at)
+    }
+}
+
+/// Explains the violations of a checked history by their positions, for [`ViolationRef`].
+trait Proofs: Debug + Sync {
+    fn explanation(&self, violation: usize) -> Explanation;
+    fn sentence(&self, violation: usize) -> String;
+    fn timeline(&self, violation: usize) -> Timeline;
+    fn links(&self, violation: usize) -> Vec<Link>;
+    fn expected(&self, violation: usize) -> Vec<(OpId, String)>;
+}
+
+/// Everything about a checked history but its operations and its verdict.
+#[derive(Clone, Copy, Debug)]
+pub struct HistoryMetadata<'c> {
+    /// The name of the object.
+    pub object: &'static str,
+    /// Whether the object has several keys, each with its own state.
+    pub has_keys: bool,
+    /// What the history says about itself.
+    pub header: &'c Header,
+    /// Client names.
+    pub clients: &'c [Name],
+    /// Node names.
+    pub nodes: &'c [Name],
+    /// Key names.
+    pub keys: &'c [Name],
+    /// The faults during the run.
+    pub faults: &'c [FaultRecord],
+    /// The number of operations.
+    pub operation_count: usize,
+}
+
+/// A verdict on any object, without its violations.
+#[derive(Clone, Copy, Debug)]
+pub struct VerdictSummary<'c> {
+    /// The outcome.
+    pub outcome: Outcome,
+    /// The promise that was tested.
+    pub promise: Promise,
+    /// The name of the claim or isolation level that was tested.
+    pub claim_name: &'static str,
+    /// Everything that could not be tested.
+    pub unknown: &'c [Unknown],
+    /// What the checker measured besides.
+    pub figures: &'c dyn VerdictFigures,
 }
 
 /// A checked history of any object.
 pub trait AnyCheckedHistory: Any + Debug + Send + Sync {
-    /// The name of the object.
-    fn object(&self) -> &'static str;
+    /// Everything about the history but its operations.
+    fn metadata(&self) -> HistoryMetadata<'_>;
 
-    /// Whether the object has several keys, each with its own state.
-    fn has_keys(&self) -> bool;
+    /// The verdict without its violations.
+    fn verdict(&self) -> VerdictSummary<'_>;
 
-    /// The outcome of the verdict.
-    fn outcome(&self) -> Outcome;
+    /// The violations, causes before their consequences.
+    fn violations(&self) -> Vec<ViolationRef<'_>>;
+
+    /// The violation at a position, which must exist.
+    fn violation(&self, at: usize) -> ViolationRef<'_>;
 
     /// Makes the outcome unknown, since it depends on an assumption. `why` names the options that settle it.
     fn withhold(&mut self, why: String);
-
-    /// The promise that was tested.
-    fn promise(&self) -> Promise;
-
-    /// The name of the claim or isolation level that was tested.
-    fn claim_name(&self) -> &'static str;
 
     /// The strongest claims that the history keeps although it violates the promise, as far as that is known, each with
     /// what it promises in a few words.
@@ -124,38 +179,13 @@ pub trait AnyCheckedHistory: Any + Debug + Send + Sync {
     /// something to test.
     fn exercised(&self) -> Vec<(Invariant, u64)>;
 
-    /// The violations, causes before their consequences.
-    fn violations(&self) -> Vec<ViolationRef<'_>>;
-
     /// The position of the violation that reports lead with. If it is not 0, the first violation is its cause, and
     /// its proof includes the proof of that.
     fn lead(&self) -> usize;
 
-    /// The violation at a position as reports show it.
-    fn explanation(&self, violation: usize) -> Explanation;
-
-    /// The sentence of the violation at a position.
-    fn sentence(&self, violation: usize) -> String;
-
-    /// The proof of the violation at a position.
-    fn timeline(&self, violation: usize) -> Timeline;
-
-    /// The relations between the operations that prove the violation at a position.
-    fn links(&self, violation: usize) -> Vec<Link>;
-
-    /// What the answers that prove the violation at a position should have been, by operation: what follows "it
-    /// should", as in `have 1 beside 2`.
-    fn expected(&self, violation: usize) -> Vec<(OpId, String)>;
-
     /// The request of an operation, and its answer. Other operations are referred to by their numbers if they
     /// have any.
-    fn exchange(&self, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
-        let told = self.steps(&[op]).pop();
-        [told.map_or(String::new(), |step| step.text), String::new()]
-    }
-
-    /// Everything that could not be tested.
-    fn unknown(&self) -> &[Unknown];
+    fn exchange(&self, op: OpId, numbers: Numbers<'_>) -> [String; 2];
 
     /// One sentence: what was not tested, and why.
     fn why(&self, unknown: &Unknown) -> String;
@@ -169,30 +199,6 @@ pub trait AnyCheckedHistory: Any + Debug + Send + Sync {
     /// How often the history got into each interesting situation, by name. The order is the same
     /// for every history of the object.
     fn situations(&self) -> Vec<(&'static str, u64)>;
-
-    /// How the verdict was reached, in a few words, if that is of interest.
-    fn how_decided(&self) -> Option<String>;
-
-    /// For each acknowledged value, how long after that reads could still lack it, where that is measured.
-    fn delays(&self) -> &[TimeNs];
-
-    /// What the history says about itself.
-    fn header(&self) -> &Header;
-
-    /// Client names.
-    fn clients(&self) -> &[Name];
-
-    /// Node names.
-    fn nodes(&self) -> &[Name];
-
-    /// Key names.
-    fn keys(&self) -> &[Name];
-
-    /// The faults during the run.
-    fn faults(&self) -> &[FaultRecord];
-
-    /// The number of operations.
-    fn operations(&self) -> usize;
 
     /// The common properties of the operation with this number, which must exist.
     fn operation(&self, op: OpId) -> OperationSummary<'_>;
@@ -244,11 +250,7 @@ impl<A: Object> CheckedHistory<A> {
     }
 }
 
-impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
-    fn lead(&self) -> usize {
-        A::harm(&self.verdict).unwrap_or(0)
-    }
-
+impl<A: Object> Proofs for CheckedHistory<A> {
     fn explanation(&self, violation: usize) -> Explanation {
         let mut explanation = self.verdict.violations[violation].explanation(&self.history);
         if let Some(cause) = self.cause(violation) {
@@ -261,59 +263,6 @@ impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
             explanation.usual_cause = cause.usual_cause;
         }
         explanation
-    }
-
-    fn object(&self) -> &'static str {
-        A::name(&self.history)
-    }
-
-    fn has_keys(&self) -> bool {
-        A::has_keys(&self.history)
-    }
-
-    fn outcome(&self) -> Outcome {
-        self.verdict.outcome
-    }
-
-    fn withhold(&mut self, why: String) {
-        let reason = Reason::Assumption(why);
-        self.verdict.outcome = Outcome::Unknown;
-        self.verdict.violations.clear();
-        self.verdict.unknown = vec![Unknown { key: None, reason }];
-    }
-
-    fn promise(&self) -> Promise {
-        self.verdict.promise()
-    }
-
-    fn claim_name(&self) -> &'static str {
-        A::claim_name(&self.verdict)
-    }
-
-    fn exercised(&self) -> Vec<(Invariant, u64)> {
-        let times = |invariant: &Invariant| (*invariant, self.verdict.exercised.count(*invariant));
-        let tested = A::tested(self.promise());
-        let invariants = A::invariants(&self.history).iter();
-        let invariants = invariants.filter(|invariant| tested.contains(invariant));
-        invariants.map(times).collect()
-    }
-
-    fn keeps(&self) -> Vec<(Claim, &'static str)> {
-        let claims = A::keeps(&self.history, &self.verdict).into_iter();
-        claims.map(|claim| (claim, A::summary(claim))).collect()
-    }
-
-    fn violations(&self) -> Vec<ViolationRef<'_>> {
-        let violations = self.verdict.violations.iter().enumerate();
-        let violated = violations.map(|(at, violation)| ViolationRef {
-            of: self,
-            at,
-            invariant: violation.invariant,
-            anomaly: A::anomaly(violation),
-            key: self.history.key_name(violation.key),
-            evidence: &violation.evidence,
-        });
-        violated.collect()
     }
 
     fn sentence(&self, violation: usize) -> String {
@@ -336,13 +285,80 @@ impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
         all.flat_map(|violation| A::expected(&self.history, violation))
             .collect()
     }
+}
+
+impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
+    fn metadata(&self) -> HistoryMetadata<'_> {
+        let history = &*self.history;
+        let object = A::info(history);
+        HistoryMetadata {
+            object: object.name,
+            has_keys: object.has_keys,
+            header: &history.header,
+            clients: &history.clients,
+            nodes: &history.nodes,
+            keys: &history.keys,
+            faults: &history.faults,
+            operation_count: history.operations.len(),
+        }
+    }
+
+    fn verdict(&self) -> VerdictSummary<'_> {
+        let verdict = &self.verdict;
+        VerdictSummary {
+            outcome: verdict.outcome,
+            promise: verdict.promise(),
+            claim_name: verdict.claim_name(),
+            unknown: &verdict.unknown,
+            figures: &verdict.figures,
+        }
+    }
+
+    fn violations(&self) -> Vec<ViolationRef<'_>> {
+        (0..self.verdict.violations.len())
+            .map(|at| self.violation(at))
+            .collect()
+    }
+
+    fn violation(&self, at: usize) -> ViolationRef<'_> {
+        let violation = &self.verdict.violations[at];
+        ViolationRef {
+            proofs: self,
+            at,
+            has_keys: A::info(&self.history).has_keys,
+            invariant: violation.invariant,
+            anomaly: A::anomaly(violation),
+            key: self.history.key_name(violation.key),
+            evidence: &violation.evidence,
+        }
+    }
+
+    fn lead(&self) -> usize {
+        A::harm(&self.verdict).unwrap_or(0)
+    }
+
+    fn withhold(&mut self, why: String) {
+        let reason = Reason::Assumption(why);
+        self.verdict.outcome = Outcome::Unknown;
+        self.verdict.violations.clear();
+        self.verdict.unknown = vec![Unknown { key: None, reason }];
+    }
+
+    fn exercised(&self) -> Vec<(Invariant, u64)> {
+        let times = |invariant: &Invariant| (*invariant, self.verdict.exercised.count(*invariant));
+        let tested = A::promised_invariants(self.verdict.promise());
+        let invariants = A::info(&self.history).invariants.iter();
+        let invariants = invariants.filter(|invariant| tested.contains(invariant));
+        invariants.map(times).collect()
+    }
+
+    fn keeps(&self) -> Vec<(Claim, &'static str)> {
+        let claims = A::keeps(&self.history, &self.verdict).into_iter();
+        claims.map(|claim| (claim, A::summary(claim))).collect()
+    }
 
     fn exchange(&self, op: OpId, numbers: Numbers<'_>) -> [String; 2] {
         A::exchange(&self.history, op, numbers)
-    }
-
-    fn unknown(&self) -> &[Unknown] {
-        &self.verdict.unknown
     }
 
     fn why(&self, unknown: &Unknown) -> String {
@@ -361,38 +377,6 @@ impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
 
     fn situations(&self) -> Vec<(&'static str, u64)> {
         A::situations(&self.history, &self.verdict)
-    }
-
-    fn how_decided(&self) -> Option<String> {
-        A::how_decided(&self.verdict)
-    }
-
-    fn delays(&self) -> &[TimeNs] {
-        A::delays(&self.verdict)
-    }
-
-    fn header(&self) -> &Header {
-        &self.history.header
-    }
-
-    fn clients(&self) -> &[Name] {
-        &self.history.clients
-    }
-
-    fn nodes(&self) -> &[Name] {
-        &self.history.nodes
-    }
-
-    fn keys(&self) -> &[Name] {
-        &self.history.keys
-    }
-
-    fn faults(&self) -> &[FaultRecord] {
-        &self.history.faults
-    }
-
-    fn operations(&self) -> usize {
-        self.history.operations.len()
     }
 
     fn operation(&self, op: OpId) -> OperationSummary<'_> {

@@ -34,6 +34,7 @@ pub mod collections;
 pub mod display;
 pub mod ending;
 pub mod explanation;
+pub mod figures;
 mod finding_kinds;
 pub mod format;
 pub mod history;

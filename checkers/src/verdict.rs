@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize, Serializer, ser::SerializeMap};
 
 use crate::{
     claim::{Claim, Promise},
+    figures::VerdictFigures,
     history::{Action, Actions, Clock, Name, OpId, TimeNs},
     siblings::situations::Situations,
 };
@@ -23,13 +24,15 @@ pub trait Checkable: Actions {
     /// A finding: what is wrong, as data.
     type Finding: Clone + Debug + PartialEq + Serialize + Send + Sync;
     /// What a verdict counts besides the tests of each invariant.
-    type Figures: Clone + Debug + Default + PartialEq + Send + Sync;
+    type Figures: VerdictFigures + Clone + Default + PartialEq;
 }
 
 impl Checkable for Action {
     type Finding = SiblingFinding;
     type Figures = Situations;
 }
+
+impl VerdictFigures for Situations {}
 
 /// The verdict on one history. The object is a store of siblings unless `A` names another.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,6 +56,11 @@ pub struct Verdict<A: Checkable = Action> {
 }
 
 impl<A: Checkable> Verdict<A> {
+    /// The name of the claim or isolation level that was tested.
+    pub fn claim_name(&self) -> &'static str {
+        self.figures.claim_name().unwrap_or(self.claim.name())
+    }
+
     /// The promise that was tested.
     pub const fn promise(&self) -> Promise {
         Promise {

@@ -168,8 +168,8 @@ fn operations(checked: &dyn AnyCheckedHistory) -> BTreeMap<(&str, usize), SavedO
         .map_while(Result::ok);
     let mut operations = BTreeMap::new();
     let mut counts = BTreeMap::new();
-    for (id, mut content) in
-        OpId::all(checked.operations()).zip(lines.filter(|line| line.get("op").is_some()))
+    for (id, mut content) in OpId::all(checked.metadata().operation_count)
+        .zip(lines.filter(|line| line.get("op").is_some()))
     {
         for (parent, field) in IGNORED_FIELDS {
             if let Some(Json::Object(fields)) = content.pointer_mut(parent) {
@@ -177,7 +177,7 @@ fn operations(checked: &dyn AnyCheckedHistory) -> BTreeMap<(&str, usize), SavedO
             }
         }
         let operation = checked.operation(id);
-        let client = checked.clients()[operation.client as usize].as_str();
+        let client = checked.metadata().clients[operation.client as usize].as_str();
         let count: &mut usize = counts.entry(client).or_default();
         operations.insert(
             (client, *count),

@@ -269,7 +269,7 @@ impl Check {
             unreachable!("one claim was checked");
         };
         let error = verification.source.and_then(|source| source.error);
-        match (checked.outcome(), error) {
+        match (checked.verdict().outcome, error) {
             (Outcome::Valid, None) => Ok(()),
             (Outcome::Valid, Some(error)) => Err(Problem::unknown(error)),
             (outcome, _) => Err(Problem::new(outcome, verdict(&*checked))),
@@ -325,7 +325,7 @@ impl Check {
         if plan.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
             return Err(Problem::unknown(UNTESTED_PATTERN));
         }
-        if run.history.outcome() != Outcome::Valid && !run.has_retested(&plan) {
+        if run.history.verdict().outcome != Outcome::Valid && !run.has_retested(&plan) {
             return Err(Problem::new(Outcome::Unknown, verdict(&*run.history)));
         }
         let mut tally = sibcheck_campaign::Tally::default();

@@ -149,7 +149,7 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
 
     let mut claims = "| claim | promises | invariants |\n| --- | --- | --- |\n".to_owned();
     for claim in registers::CLAIMS {
-        let invariants = registers::history::Action::tested(claim.into()).iter();
+        let invariants = registers::history::Action::promised_invariants(claim.into()).iter();
         let invariants: Vec<_> = invariants.map(ToString::to_string).collect();
         let (summary, invariants) = (
             registers::history::Action::summary(claim),

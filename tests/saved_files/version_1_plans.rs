@@ -93,7 +93,7 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
         let subject = ProgramUnderTest::new(program);
         assert_eq!(again(&plan), plan);
         let first = subject.run(&plan, Purpose::Repeat).unwrap().run;
-        assert_eq!(first.history.outcome(), Outcome::Valid);
+        assert_eq!(first.history.verdict().outcome, Outcome::Valid);
         // Each value was then named after its operation.
         for (op, (client, step)) in first.record.steps.iter().enumerate() {
             for value in plan.clients[*client][*step].act.values() {
@@ -124,8 +124,8 @@ fn a_run_without_end_is_ended_and_undecided() {
     let events = checked_run.record.cut_short.unwrap();
     assert!(events >= plan.most_events());
     assert!(events < 10_000_000);
-    assert_eq!(history.outcome(), Outcome::Unknown);
-    let why = history.why(&history.unknown()[0]);
+    assert_eq!(history.verdict().outcome, Outcome::Unknown);
+    let why = history.why(&history.verdict().unknown[0]);
     let words = format!("the run was ended after {events} simulated events");
     assert!(why.starts_with(&words), "{why}");
     plan.settle_ns = Nanos(1_000_000);

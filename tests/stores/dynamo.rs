@@ -134,7 +134,7 @@ fn assert_needs_blocking_reads(plan: &str) {
         let store: Store = store.parse().unwrap();
         plan.store = Some(store);
         let run = checked(store, &plan);
-        assert_eq!(run.history.outcome(), outcome, "{store}");
+        assert_eq!(run.history.verdict().outcome, outcome, "{store}");
     }
 }
 

@@ -199,7 +199,11 @@ fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
             }
         }
         let run = checked(campaign.store, &plan);
-        assert_ne!(run.history.outcome(), Outcome::Violated, "seed {seed}");
+        assert_ne!(
+            run.history.verdict().outcome,
+            Outcome::Violated,
+            "seed {seed}"
+        );
     }
 }
 
@@ -265,7 +269,7 @@ mod property {
         fn correct_stores_are_valid(versioned in plans(Shape::new(Store::VERSIONED)), dotted in plans(Shape::new(Store::DOTTED))) {
             for (store, plan) in [(Store::VERSIONED, versioned), (Store::DOTTED, dotted)] {
                 let history = checked(store, &plan).history;
-                prop_assert_eq!(history.outcome(), Outcome::Valid, "{}", history.to_json());
+                prop_assert_eq!(history.verdict().outcome, Outcome::Valid, "{}", history.to_json());
             }
         }
     }
@@ -277,7 +281,7 @@ mod property {
         let mut runner = TestRunner::deterministic();
         let store = faulty("last-writer-wins");
         let failed = runner.run(&plans(Shape::new(store)), |plan| {
-            match checked(store, &plan).history.outcome() {
+            match checked(store, &plan).history.verdict().outcome {
                 Outcome::Violated => Err(TestCaseError::fail("violated")),
                 _ => Ok(()),
             }

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
     Promise, Verdict, Violation,
     explanation::{Explanation, FindingKind},
     history::{Actions, Header, OpId},
-    object::Numbers,
+    object::{Numbers, ObjectInfo},
     relations::Link,
     verdict::{Checkable, ExerciseCounts},
 };
@@ -79,6 +79,10 @@ struct Forking;
 
 impl Actions for Forking {
     type Tables = ();
+
+    fn is_write(&self) -> bool {
+        false
+    }
 }
 
 impl Checkable for Forking {
@@ -88,9 +92,17 @@ impl Checkable for Forking {
 
 impl Object for Forking {
     type Error = Infallible;
-    const NAME: &str = "forking";
     const INVARIANTS: &[Invariant] = &[Invariant::Causality];
 
+    fn info(history: &History<Self>) -> ObjectInfo {
+        ObjectInfo {
+            name: "forking",
+            has_keys: true,
+            invariants: Self::INVARIANTS,
+            counted: &Invariant::OF_SIBLINGS,
+            clock: history.header.clock,
+        }
+    }
     fn check(_: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Infallible> {
         let violation = Violation {
             invariant: Invariant::Causality,
@@ -115,9 +127,6 @@ impl Object for Forking {
             "readers agree on the order of writes",
             violation.invariant,
         )
-    }
-    fn is_write(&self) -> bool {
-        false
     }
     fn explain(_: &History<Self>, _: &Violation<Self>) -> Explanation {
         FindingKind::ALL[0].explain("two readers disagree")

@@ -3,7 +3,8 @@
 use std::io::{self, Write};
 
 use super::{
-    Action, Call, CollectionHistory, CollectionVerdict, CollectionViolation, HistoryError, Model,
+    Action, Call, CollectionHistory, CollectionVerdict, CollectionViolation, Figures, HistoryError,
+    Model,
     findings::{describe, final_prefix},
     sets,
 };
@@ -11,8 +12,9 @@ use crate::{
     claim::{Claim, Promise},
     display,
     explanation::{Explanation, moment},
+    figures::VerdictFigures,
     history::{OpId, Status, TimeNs},
-    object::{Numbers, Object},
+    object::{Numbers, Object, ObjectInfo, ProofLine},
     relations::{Link, precedes},
     verdict::Invariant,
 };
@@ -26,11 +28,6 @@ pub const ELSEWHERE: &str = "reads at another node than the last write before th
 
 impl Object for Action {
     type Error = HistoryError;
-
-    const NAME: &'static str = "call";
-
-    /// A log has keys, but they belong to what is asked.
-    const HAS_KEYS: bool = false;
 
     const INVARIANTS: &'static [Invariant] = &[
         Invariant::NoThinAir,
@@ -46,18 +43,6 @@ impl Object for Action {
         Invariant::StrictSerializability,
     ];
 
-    fn has_keys(history: &CollectionHistory) -> bool {
-        super::history::is_keyed(history)
-    }
-
-    fn name(history: &CollectionHistory) -> &'static str {
-        history.tables.model.name()
-    }
-
-    fn invariants(history: &CollectionHistory) -> &'static [Invariant] {
-        history.tables.model.invariants()
-    }
-
     fn summary(claim: Claim) -> &'static str {
         match claim {
             Claim::Eventual => "nothing is lost or made up",
@@ -65,8 +50,16 @@ impl Object for Action {
         }
     }
 
-    fn counted(history: &CollectionHistory) -> &'static [Invariant] {
-        Self::invariants(history)
+    fn info(history: &CollectionHistory) -> ObjectInfo {
+        let model = history.tables.model;
+        ObjectInfo {
+            name: model.name(),
+            // A log has keys, but they belong to its requests.
+            has_keys: super::history::is_keyed(history),
+            invariants: model.invariants(),
+            counted: model.invariants(),
+            clock: history.header.clock,
+        }
     }
 
     fn check(
@@ -74,10 +67,6 @@ impl Object for Action {
         promise: Promise,
     ) -> Result<CollectionVerdict, HistoryError> {
         super::check(history, promise)
-    }
-
-    fn is_write(&self) -> bool {
-        self.call.is_write()
     }
 
     fn explain(history: &CollectionHistory, violation: &CollectionViolation) -> Explanation {
@@ -92,16 +81,19 @@ impl Object for Action {
         format_step(history, op, Self::exchange(history, op, numbers))
     }
 
-    fn step_of_proof(
+    fn proof_line(
         history: &CollectionHistory,
         violation: &CollectionViolation,
         op: OpId,
         numbers: Numbers<'_>,
-    ) -> String {
+    ) -> ProofLine {
         let [request, response] = Self::exchange(history, op, numbers);
         let excerpt = super::excerpt::response(history, &violation.finding, op);
         let response = excerpt.map_or(response, |excerpt| format!("ok {excerpt}"));
-        format_step(history, op, [request, response])
+        ProofLine {
+            label: None,
+            text: format_step(history, op, [request, response]),
+        }
     }
 
     fn expected(
@@ -199,12 +191,14 @@ impl Object for Action {
         ]
     }
 
-    fn delays(verdict: &CollectionVerdict) -> &[TimeNs] {
-        &verdict.figures.delays
-    }
-
     fn write_history(history: &CollectionHistory, writer: &mut dyn Write) -> io::Result<()> {
         crate::format::write_collections(history, writer)
+    }
+}
+
+impl VerdictFigures for Figures {
+    fn delays(&self) -> &[TimeNs] {
+        &self.delays
     }
 }
 

@@ -191,6 +191,10 @@ pub struct Tables {
 
 impl Actions for Action {
     type Tables = Tables;
+
+    fn is_write(&self) -> bool {
+        self.call.is_write()
+    }
 }
 
 /// A history of a collection.

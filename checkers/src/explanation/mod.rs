@@ -19,6 +19,7 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     display,
+    figures::VerdictFigures,
     history::{
         Action, Clock, Data, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
         Sibling, Status, Version, Write,
@@ -54,11 +55,12 @@ impl<A: Object> Verdict<A> {
             let count = self.exercised.count(*invariant);
             (invariant.name().to_owned(), count.into())
         };
-        let exercised: serde_json::Map<_, _> = A::counted(history).iter().map(count).collect();
+        let object = A::info(history);
+        let exercised: serde_json::Map<_, _> = object.counted.iter().map(count).collect();
         let mut verdict = json!({
-            "object": A::name(history),
+            "object": object.name,
             "outcome": self.outcome,
-            "claim": A::claim_name(self),
+            "claim": self.claim_name(),
             "replica_monotonic": self.replica_monotonic,
             "violations": violations,
             "unknown": unknown,
@@ -68,7 +70,7 @@ impl<A: Object> Verdict<A> {
         if !keeps.is_empty() {
             verdict["keeps"] = json!(keeps);
         }
-        if let Some(figures) = A::figures_as_json(&self.figures) {
+        if let Some(figures) = self.figures.to_json() {
             verdict["figures"] = figures;
         }
         verdict
@@ -156,7 +158,7 @@ impl<'h, A: Object> Describer<'h, A> {
             op: id,
             client: self.history.client_name(op.client).clone(),
             node: self.history.nodes.get(op.node as usize).cloned(),
-            clock: A::clock(self.history),
+            clock: A::info(self.history).clock,
             invoked: op.invoked,
             completed: op.completed,
             text: self.line(id, &A::step(self.history, id, &|_| None)),

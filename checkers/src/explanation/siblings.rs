@@ -8,7 +8,7 @@ use crate::{
     claim::Promise,
     display,
     history::{Action, History, OpId},
-    object::{Numbers, Object},
+    object::{Numbers, Object, ObjectInfo},
     relations::Link,
     siblings::{HistoryError, Scarcity, situations::Situation},
     verdict::{Invariant, Verdict, Violation},
@@ -17,28 +17,21 @@ use crate::{
 impl Object for Action {
     type Error = HistoryError;
 
-    const NAME: &'static str = "siblings";
-
     const INVARIANTS: &'static [Invariant] = &Invariant::OF_SIBLINGS;
+
+    fn info(_history: &History) -> ObjectInfo {
+        ObjectInfo {
+            name: "siblings",
+            has_keys: true,
+            invariants: Self::INVARIANTS,
+            counted: Self::INVARIANTS,
+            // The JSON of siblings has `invoked_ns`, even where the times are positions.
+            clock: Clock::Nanoseconds,
+        }
+    }
 
     fn check(history: &History, promise: Promise) -> Result<Verdict, HistoryError> {
         crate::judge(history, promise)
-    }
-
-    /// The JSON of siblings has `invoked_ns`, even where the times are positions.
-    fn clock(_history: &History) -> Clock {
-        Clock::Nanoseconds
-    }
-
-    fn is_write(&self) -> bool {
-        matches!(self, Self::Write(_))
-    }
-
-    fn sources(&self) -> &[OpId] {
-        match self {
-            Self::Write(write) => &write.sources,
-            Self::Read(_) => &[],
-        }
     }
 
     fn explain(history: &History, violation: &Violation) -> Explanation {

@@ -73,11 +73,12 @@ impl<A: Object> Violation<A> {
         for (place, op) in all.iter().enumerate().filter(|(_, op)| listed.contains(op)) {
             moments.extend(left_out(place - next, "operation"));
             next = place + 1;
-            let step = A::step_of_proof(history, self, *op, &|source| number(&listed, source));
+            let line = A::proof_line(history, self, *op, &|source| number(&listed, source));
             moments.push(Moment {
-                label: A::label(self, *op)
+                label: line
+                    .label
                     .unwrap_or_else(|| number(&listed, *op).unwrap_or(0).to_string()),
-                text: Describer::new(history).line(*op, &step) + A::part(self, history, *op),
+                text: Describer::new(history).line(*op, &line.text),
                 what: MomentKind::Operation(*op),
             });
         }

@@ -48,8 +48,8 @@ impl Unknown {
                 "nothing in the history could have broken {invariant}: {}",
                 invariant.statement()
             ),
-            Reason::Steps { .. } | Reason::Memory { .. } if A::NAME == "model" => {
-                let place = if A::has_keys(history) { format!("key {key}: ") } else { String::new() };
+            Reason::Steps { .. } | Reason::Memory { .. } if A::info(history).name == "model" => {
+                let place = if A::info(history).has_keys { format!("key {key}: ") } else { String::new() };
                 place + &self.reason.briefly("")
             }
             Reason::Steps { steps } if self.key.is_none() => {

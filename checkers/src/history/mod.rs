@@ -93,10 +93,29 @@ pub enum Clock {
 pub trait Actions: Clone + Debug + PartialEq + Send + Sync + Sized + 'static {
     /// Tables, besides those of names, that actions refer to by number.
     type Tables: Clone + Debug + Default + PartialEq + Send + Sync;
+
+    /// True when the action may change what is stored.
+    fn is_write(&self) -> bool;
+
+    /// The earlier operations whose answers the action's context was made of.
+    fn sources(&self) -> &[OpId] {
+        &[]
+    }
 }
 
 impl Actions for Action {
     type Tables = ();
+
+    fn is_write(&self) -> bool {
+        matches!(self, Self::Write(_))
+    }
+
+    fn sources(&self) -> &[OpId] {
+        match self {
+            Self::Write(write) => &write.sources,
+            Self::Read(_) => &[],
+        }
+    }
 }
 
 /// Everything that was recorded about one run. The object is a store of siblings unless `A` names

@@ -14,7 +14,8 @@ use crate::{
     claim::{Claim, Promise},
     display,
     explanation::{Explanation, moment},
-    object::{Numbers, Object},
+    figures::VerdictFigures,
+    object::{Numbers, Object, ObjectInfo, ProofLine},
     relations::{Link, Relation, precedes},
     sorting::Order,
     verdict::{Invariant, Outcome},
@@ -22,8 +23,6 @@ use crate::{
 
 impl Object for Action {
     type Error = HistoryError;
-
-    const NAME: &'static str = "register";
 
     const INVARIANTS: &'static [Invariant] = &[
         Invariant::NoThinAir,
@@ -34,8 +33,6 @@ impl Object for Action {
         Invariant::Linearizability,
         Invariant::BoundedStaleness,
     ];
-
-    const CLAIMS: &'static [Claim] = &super::CLAIMS;
 
     fn summary(claim: Claim) -> &'static str {
         match claim {
@@ -48,8 +45,18 @@ impl Object for Action {
 
     const USUAL_CLAIM: Claim = Claim::Linearizable;
 
-    fn tested(promise: Promise) -> &'static [Invariant] {
+    fn promised_invariants(promise: Promise) -> &'static [Invariant] {
         promised(promise.claim)
+    }
+
+    fn info(history: &RegisterHistory) -> ObjectInfo {
+        ObjectInfo {
+            name: "register",
+            has_keys: true,
+            invariants: Self::INVARIANTS,
+            counted: &Invariant::OF_SIBLINGS,
+            clock: history.header.clock,
+        }
     }
 
     fn check(history: &RegisterHistory, promise: Promise) -> Result<RegisterVerdict, HistoryError> {
@@ -65,10 +72,6 @@ impl Object for Action {
         };
         let holding = weaker.holding().into_iter();
         holding.map(|verdict| verdict.claim).collect()
-    }
-
-    fn is_write(&self) -> bool {
-        !matches!(self, Self::Read(_))
     }
 
     fn explain(history: &RegisterHistory, violation: &RegisterViolation) -> Explanation {
@@ -91,21 +94,26 @@ impl Object for Action {
         }
     }
 
+    fn proof_line(
+        history: &RegisterHistory,
+        violation: &RegisterViolation,
+        op: OpId,
+        numbers: Numbers<'_>,
+    ) -> ProofLine {
+        let mut text = Self::step(history, op, numbers);
+        let answered = history.operations[op.at()].status == Status::Ok;
+        if answered && violation.finding.optional.contains(&op) {
+            text += " (may have taken effect before the others)";
+        }
+        ProofLine { label: None, text }
+    }
+
     fn exchange(history: &RegisterHistory, op: OpId, _numbers: Numbers<'_>) -> [String; 2] {
         history.request_and_response(op)
     }
 
     fn expected(history: &RegisterHistory, violation: &RegisterViolation) -> Vec<(OpId, String)> {
         super::expected::expected(history, violation)
-    }
-
-    fn part(violation: &RegisterViolation, history: &RegisterHistory, op: OpId) -> &'static str {
-        let answered = history.operations[op.at()].status == Status::Ok;
-        if answered && violation.finding.optional.contains(&op) {
-            " (may have taken effect before the others)"
-        } else {
-            ""
-        }
     }
 
     fn links(history: &RegisterHistory, violation: &RegisterViolation) -> Vec<Link> {
@@ -123,19 +131,24 @@ impl Object for Action {
         super::situations::of(history)
     }
 
-    fn how_decided(verdict: &RegisterVerdict) -> Option<String> {
-        let figures = &verdict.figures;
+    fn write_history(history: &RegisterHistory, writer: &mut dyn Write) -> io::Result<()> {
+        crate::format::write_registers(history, writer)
+    }
+}
+
+impl VerdictFigures for Figures {
+    fn how_decided(&self) -> Option<String> {
         let many = |count: u64| if count == 1 { "" } else { "s" };
-        let zones = (figures.keys_by_zones > 0).then(|| {
-            let count = figures.keys_by_zones;
+        let zones = (self.keys_by_zones > 0).then(|| {
+            let count = self.keys_by_zones;
             format!(
                 "{count} register{} without a search, as values are unique",
                 many(count)
             )
         });
-        let search = (figures.keys_by_search > 0).then(|| {
-            let count = figures.keys_by_search;
-            let steps = figures.search_steps;
+        let search = (self.keys_by_search > 0).then(|| {
+            let count = self.keys_by_search;
+            let steps = self.search_steps;
             format!(
                 "{count} register{} by a search of {steps} steps",
                 many(count)
@@ -145,12 +158,8 @@ impl Object for Action {
         (!parts.is_empty()).then(|| parts.join(", "))
     }
 
-    fn write_history(history: &RegisterHistory, writer: &mut dyn Write) -> io::Result<()> {
-        crate::format::write_registers(history, writer)
-    }
-
-    fn figures_as_json(figures: &Figures) -> Option<Json> {
-        Some(json!(figures))
+    fn to_json(&self) -> Option<Json> {
+        Some(json!(self))
     }
 }
 

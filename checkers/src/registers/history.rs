@@ -41,6 +41,10 @@ pub struct Tables {
 
 impl Actions for Action {
     type Tables = Tables;
+
+    fn is_write(&self) -> bool {
+        !matches!(self, Self::Read(_))
+    }
 }
 
 /// The default is that all keys are absent at first.

@@ -185,6 +185,10 @@ pub struct Exchange {
 
 impl Actions for Exchange {
     type Tables = ();
+
+    fn is_write(&self) -> bool {
+        true
+    }
 }
 
 /// A history that only a model can interpret. Its operations are in the order of their invocation.

@@ -10,8 +10,9 @@ use crate::{
     Claim, Invariant, Promise, display,
     ending::{Ending, Rejection},
     explanation::{Explanation, kinds, moment},
+    figures::VerdictFigures,
     history::{OpId, Operation, Status},
-    object::{Numbers, Object},
+    object::{Numbers, Object, ObjectInfo},
     outside::Outside,
     raw_json::Raw,
     relations::Link,
@@ -125,13 +126,17 @@ pub(super) fn request_and_response(operation: &Operation<Exchange>) -> [String; 
 impl Object for Exchange {
     type Error = ModelError;
 
-    const NAME: &'static str = "model";
     const INVARIANTS: &'static [Invariant] = &[Invariant::Linearizability];
-    const CLAIMS: &'static [Claim] = &[Claim::Linearizable];
     const USUAL_CLAIM: Claim = Claim::Linearizable;
 
-    fn has_keys(history: &SequentialHistory) -> bool {
-        history.keys.iter().any(|key| !key.as_str().is_empty())
+    fn info(history: &SequentialHistory) -> ObjectInfo {
+        ObjectInfo {
+            name: "model",
+            has_keys: history.keys.iter().any(|key| !key.as_str().is_empty()),
+            invariants: Self::INVARIANTS,
+            counted: &Invariant::OF_SIBLINGS,
+            clock: history.header.clock,
+        }
     }
 
     fn check(_: &SequentialHistory, _: Promise) -> Result<Verdict<Self>, ModelError> {
@@ -139,10 +144,6 @@ impl Object for Exchange {
             operation: "the history".to_owned(),
             problem: "it needs a model; use sequential::check".to_owned(),
         })
-    }
-
-    fn is_write(&self) -> bool {
-        true
     }
 
     fn explain(_: &SequentialHistory, violation: &Violation<Self>) -> Explanation {
@@ -209,21 +210,20 @@ impl Object for Exchange {
         Vec::new()
     }
 
-    fn how_decided(verdict: &Verdict<Self>) -> Option<String> {
-        Some(format!(
-            "a search of {} steps",
-            verdict.figures.search_steps
-        ))
-    }
-
     fn write_history(_: &SequentialHistory, _: &mut dyn Write) -> io::Result<()> {
         Err(io::Error::new(
             io::ErrorKind::Unsupported,
             "sibcheck's format has no histories of models",
         ))
     }
+}
 
-    fn figures_as_json(figures: &Figures) -> Option<Json> {
-        Some(json!(figures))
+impl VerdictFigures for Figures {
+    fn how_decided(&self) -> Option<String> {
+        Some(format!("a search of {} steps", self.search_steps))
+    }
+
+    fn to_json(&self) -> Option<Json> {
+        Some(json!(self))
     }
 }

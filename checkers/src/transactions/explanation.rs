@@ -98,7 +98,8 @@ pub(super) fn transaction(history: &TransactionHistory, op: OpId) -> [String; 2]
     [parts.join(", "), outcome.to_owned()]
 }
 
-pub(super) fn name(violation: &Violation<Transaction>, op: OpId) -> String {
+/// The name of a transaction in the proof of a violation: `T2` for the second.
+pub fn label_in_proof(violation: &Violation<Transaction>, op: OpId) -> String {
     let at = violation.evidence.partition_point(|earlier| *earlier < op);
     format!("T{}", at + 1)
 }
@@ -116,7 +117,7 @@ pub(super) fn explain(
             return kinds::NOT_SERIALIZABLE.explain(format!(
                 "no order of these {} transactions explains what {} read",
                 transactions.len(),
-                name(violation, *stuck)
+                label_in_proof(violation, *stuck)
             ));
         }
         Proof::Cycle {
@@ -125,7 +126,7 @@ pub(super) fn explain(
             let names = edges
                 .iter()
                 .chain(edges.first())
-                .map(|edge| name(violation, edge.from));
+                .map(|edge| label_in_proof(violation, edge.from));
             let names = names.collect::<Vec<_>>().join(" → ");
             let kind = forced_by.map_or_else(|| cycle_kind(edges), forced_kind);
             return kind.explain(format!(
@@ -141,13 +142,13 @@ pub(super) fn explain(
         } => (*kind, *transaction, *step, *other, *version),
     };
     let total = |op: OpId| bank::total(history, &history.operations[op.at()].action);
-    let this = name(violation, op);
+    let this = label_in_proof(violation, op);
     let read = steps(history, op)
         .get(step as usize)
         .map_or(String::new(), |step| {
             format!("{this} {}", describe_step(history, *step))
         });
-    let that = other.map_or(String::new(), |other| name(violation, other));
+    let that = other.map_or(String::new(), |other| label_in_proof(violation, other));
     let value = version.map_or(String::new(), |version| {
         history.tables.version_text(version)
     });
@@ -333,7 +334,7 @@ pub(super) fn cycle(history: &TransactionHistory, violation: &Violation<Transact
         return String::new();
     };
     let lines = edges.iter().chain(seen).map(|edge| {
-        let name = |op| name(violation, op);
+        let name = |op| label_in_proof(violation, op);
         let on_key = |op: OpId| {
             steps(history, op)
                 .iter()

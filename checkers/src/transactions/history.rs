@@ -38,6 +38,10 @@ impl Transaction {
 
 impl Actions for Transaction {
     type Tables = Tables;
+
+    fn is_write(&self) -> bool {
+        self.has_writes
+    }
 }
 
 /// A micro-operation.

@@ -57,6 +57,7 @@ mod witness;
 pub use builder::{Builder, MixedKey};
 pub use convert::{MISMATCHED, from_calls};
 pub use convert::{NotTransactions, check_registers};
+pub use explanation::label_in_proof;
 pub use finding::{Dependency, Edge, TransactionFinding};
 pub use history::{Tables, Transaction, TransactionHistory};
 pub use index::RepeatedWrite;

@@ -15,9 +15,10 @@ use crate::{
     claim::{Claim, Promise},
     collections::{ANSWERED, ELSEWHERE, RETURNED},
     explanation::Explanation,
+    figures::VerdictFigures,
     history::{OpId, Status},
     invariant::Invariant,
-    object::{Numbers, Object},
+    object::{Numbers, Object, ObjectInfo, ProofLine},
     registers::Budget,
     relations::{Link, Relation},
     verdict::Violation,
@@ -26,18 +27,21 @@ use crate::{
 impl Object for Transaction {
     type Error = RepeatedWrite;
 
-    const NAME: &'static str = "transactions";
-    const HAS_KEYS: bool = false;
     const INVARIANTS: &'static [Invariant] = &[
         Invariant::NoThinAir,
         Invariant::NoLostUpdate,
         Invariant::StrictSerializability,
     ];
-    const CLAIMS: &'static [Claim] = &[Claim::Convergent, Claim::Causal, Claim::Linearizable];
     const USUAL_CLAIM: Claim = Claim::Convergent;
 
-    fn counted(_: &TransactionHistory) -> &'static [Invariant] {
-        Self::INVARIANTS
+    fn info(history: &TransactionHistory) -> ObjectInfo {
+        ObjectInfo {
+            name: "transactions",
+            has_keys: false,
+            invariants: Self::INVARIANTS,
+            counted: Self::INVARIANTS,
+            clock: history.header.clock,
+        }
     }
 
     /// Checks the level that the history names, or else the one of the claim, or else every level.
@@ -52,24 +56,12 @@ impl Object for Transaction {
         }
     }
 
-    fn claim_name(verdict: &TransactionVerdict) -> &'static str {
-        verdict.figures.level.name()
-    }
-
-    fn is_write(&self) -> bool {
-        self.has_writes
-    }
-
     fn anomaly(violation: &Violation<Self>) -> Anomaly {
         violation.finding.anomaly()
     }
 
     fn explain(history: &TransactionHistory, violation: &Violation<Self>) -> Explanation {
         explanation::explain(history, violation)
-    }
-
-    fn label(violation: &Violation<Self>, op: OpId) -> Option<String> {
-        Some(explanation::name(violation, op))
     }
 
     fn proof(history: &TransactionHistory, violation: &Violation<Self>) -> Option<String> {
@@ -83,6 +75,18 @@ impl Object for Transaction {
 
     fn step(history: &TransactionHistory, op: OpId, numbers: Numbers<'_>) -> String {
         Self::exchange(history, op, numbers).join(" → ")
+    }
+
+    fn proof_line(
+        history: &TransactionHistory,
+        violation: &Violation<Self>,
+        op: OpId,
+        numbers: Numbers<'_>,
+    ) -> ProofLine {
+        ProofLine {
+            label: Some(explanation::label_in_proof(violation, op)),
+            text: Self::step(history, op, numbers),
+        }
     }
 
     fn exchange(history: &TransactionHistory, op: OpId, _: Numbers<'_>) -> [String; 2] {
@@ -160,17 +164,23 @@ impl Object for Transaction {
         ]
     }
 
-    fn how_decided(verdict: &TransactionVerdict) -> Option<String> {
-        verdict.figures.decided_by.map(str::to_owned)
-    }
-
     fn write_history(history: &TransactionHistory, writer: &mut dyn io::Write) -> io::Result<()> {
         crate::format::write_transactions(history, writer)
     }
+}
 
-    fn figures_as_json(figures: &Figures) -> Option<Json> {
-        let levels = figures.levels.iter().map(|(level, outcome)| {
-            let failure = figures
+impl VerdictFigures for Figures {
+    fn claim_name(&self) -> Option<&'static str> {
+        Some(self.level.name())
+    }
+
+    fn how_decided(&self) -> Option<String> {
+        self.decided_by.map(str::to_owned)
+    }
+
+    fn to_json(&self) -> Option<Json> {
+        let levels = self.levels.iter().map(|(level, outcome)| {
+            let failure = self
                 .failures
                 .iter()
                 .find(|failure| level.implies(failure.figures.level));
@@ -179,6 +189,6 @@ impl Object for Transaction {
                 .map(|first| first.finding.anomaly().name);
             json!({"level": level, "outcome": outcome, "anomaly": anomaly})
         });
-        (!figures.levels.is_empty()).then(|| json!({"levels": levels.collect::<Vec<_>>()}))
+        (!self.levels.is_empty()).then(|| json!({"levels": levels.collect::<Vec<_>>()}))
     }
 }

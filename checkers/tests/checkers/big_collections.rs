@@ -100,7 +100,7 @@ fn long_histories_are_checked() {
         let checked = check_any(&history, BOTH);
         println!("{model}: {operations} operations in {:?}", began.elapsed());
         assert_eq!(
-            checked.outcome(),
+            checked.verdict().outcome,
             Outcome::Valid,
             "{model}: {:?}",
             checked.to_json()

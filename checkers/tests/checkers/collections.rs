@@ -378,7 +378,9 @@ fn what_was_not_exercised_is_unknown() {
             r#"1-2 n1 txn_execute [{"op":"put","key":"x","value":1}] = [null]"#,
         ),
     ] {
-        let outcome = check_any(&history(model, text), Claim::Eventual.into()).outcome();
+        let outcome = check_any(&history(model, text), Claim::Eventual.into())
+            .verdict()
+            .outcome;
         assert_eq!(outcome, Outcome::Unknown, "{model}: {text}");
     }
     let odd = history(Model::GCounter, "1-2 n1 add \"x\"");

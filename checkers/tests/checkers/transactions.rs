@@ -149,7 +149,7 @@ fn random_transactions_agree_with_the_definition() {
         let verdict = check_any(&history, Claim::Linearizable.into());
         let possible = has_order(&all, &KeyValues::new());
         assert_eq!(
-            verdict.outcome() == Outcome::Violated,
+            verdict.verdict().outcome == Outcome::Violated,
             !possible,
             "seed {seed}: {:?}: {}",
             verdict.to_json(),
@@ -165,7 +165,7 @@ fn random_transactions_agree_with_the_definition() {
                 .collect();
             let proof = check_any(&of(Model::Transactions, proof), Claim::Linearizable.into());
             assert_eq!(
-                proof.outcome(),
+                proof.verdict().outcome,
                 Outcome::Violated,
                 "seed {seed}: {violation:?}"
             );
@@ -193,7 +193,9 @@ fn keys_may_be_numbers_and_registers_may_hold_lists_and_objects() {
             );
             let history = crate::collections::history(Model::Transactions, &text);
             assert_eq!(
-                check_any(&history, Claim::Linearizable.into()).outcome(),
+                check_any(&history, Claim::Linearizable.into())
+                    .verdict()
+                    .outcome,
                 outcome,
                 "{text}"
             );

@@ -150,9 +150,9 @@ impl CheckedRun {
                 Reason::NothingTested | Reason::NotExercised { .. }
             )
         };
-        self.history.outcome() == Outcome::Unknown
+        self.history.verdict().outcome == Outcome::Unknown
             && self.has_exercised(invariant)
-            && self.history.unknown().iter().all(lacks_operations)
+            && self.history.verdict().unknown.iter().all(lacks_operations)
             && self
                 .operations()
                 .all(|operation| operation.status == Status::Ok)
@@ -175,7 +175,7 @@ impl CheckedRun {
 
     /// The operations of the history, final reads included.
     pub fn operations(&self) -> impl Iterator<Item = OperationSummary<'_>> {
-        OpId::all(self.history.operations()).map(|op| self.history.operation(op))
+        OpId::all(self.history.metadata().operation_count).map(|op| self.history.operation(op))
     }
 
     /// Derives shrink hints from this run: when each step ran, the steps in the evidence of a violation of this
@@ -294,8 +294,8 @@ mod tests {
             let checked = check_run::<Siblings>(&plan, recorded)
                 .expect("it can be checked")
                 .history;
-            assert_eq!(checked.outcome(), outcome);
-            let why = checked.why_briefly(&checked.unknown()[0]);
+            assert_eq!(checked.verdict().outcome, outcome);
+            let why = checked.why_briefly(&checked.verdict().unknown[0]);
             assert_eq!(why, "this machine was busy");
         }
     }
@@ -314,7 +314,7 @@ mod tests {
                 .unwrap()
                 .run;
             let denied = demand.denied(&*checked.history).is_some();
-            if denied || checked.history.outcome() == Outcome::Violated {
+            if denied || checked.history.verdict().outcome == Outcome::Violated {
                 unmet.push(demand.what);
             }
         }

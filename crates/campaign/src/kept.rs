@@ -375,17 +375,21 @@ pub fn has_effective_fault(run: &CheckedRun) -> bool {
         fault.may_have_affected() || matches!(fault.kind, FaultKind::PowerLoss(_))
     };
     run.record.faults.iter().any(|fault| fault.affected() > 0)
-        || run.history.faults().iter().any(is_effective)
+        || run.history.metadata().faults.iter().any(is_effective)
 }
 
 /// Whether an internal fault of this kind has struck in a run.
 fn has_struck(run: &CheckedRun, name: FaultName) -> bool {
-    run.history.faults().iter().any(|fault| match fault.kind {
-        FaultKind::DiskError(_) => name == FaultName::DiskError,
-        FaultKind::Corruption(_) => name == FaultName::Corruption,
-        FaultKind::Action(_) => name == FaultName::Actions,
-        _ => false,
-    })
+    run.history
+        .metadata()
+        .faults
+        .iter()
+        .any(|fault| match fault.kind {
+            FaultKind::DiskError(_) => name == FaultName::DiskError,
+            FaultKind::Corruption(_) => name == FaultName::Corruption,
+            FaultKind::Action(_) => name == FaultName::Actions,
+            _ => false,
+        })
 }
 
 /// Why the runs of a case prove nothing although none has failed, if they do not.
@@ -396,7 +400,7 @@ fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
             .any(|operation| operation.status == Status::Ok)
     };
     let has_verdict = |run: &&CheckedRun| {
-        run.history.outcome() == Outcome::Valid && plan.setup.violated_pattern.is_none()
+        run.history.verdict().outcome == Outcome::Valid && plan.setup.violated_pattern.is_none()
             || run.has_retested(plan)
     };
     let has_internal_faults = |run: &&CheckedRun| {

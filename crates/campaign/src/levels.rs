@@ -184,7 +184,9 @@ impl FaultLevel {
         let exercised = self.own.is_empty() || !affected.is_empty();
         self.affected.extend(affected);
         // A node may stay down after a fault of its disk, although that leaves the run without final reads.
-        if run.history.outcome() == Outcome::Unknown && !run.record.facts.has(Fact::StayedDown) {
+        if run.history.verdict().outcome == Outcome::Unknown
+            && !run.record.facts.has(Fact::StayedDown)
+        {
             self.inconclusive += 1;
         } else if exercised {
             self.held += 1;

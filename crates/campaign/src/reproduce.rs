@@ -246,7 +246,7 @@ fn with_fixed_targets(plan: &Plan, observed: &ObservedRun) -> Plan {
         let FaultKind::Leader(kind) = fault.what else {
             continue;
         };
-        let mut recorded = observed.run.history.faults().iter();
+        let mut recorded = observed.run.history.metadata().faults.iter();
         let recorded = recorded.find(|recorded| Some(Nanos(recorded.began)) == record.began);
         let is_target = |what: &FaultKind| match (what, recorded.map(|recorded| &recorded.kind)) {
             (FaultKind::Partition { cut, .. }, Some(Recorded::Partition(links))) => cut == links,

@@ -223,7 +223,7 @@ impl ObservedRun {
 
     /// Whether its history or its logs violate something.
     pub fn is_violation(&self) -> bool {
-        self.run.history.outcome() == Outcome::Violated || self.log_violation().is_some()
+        self.run.history.verdict().outcome == Outcome::Violated || self.log_violation().is_some()
     }
 
     /// The violation in its logs, if any.
@@ -236,7 +236,7 @@ impl ObservedRun {
         if self.is_violation() {
             Outcome::Violated
         } else {
-            self.run.history.outcome()
+            self.run.history.verdict().outcome
         }
     }
 

@@ -127,7 +127,7 @@ impl Tally {
 
     /// Counts a run.
     pub fn count(&mut self, plan: &Plan, run: &CheckedRun) {
-        self.count_as(run.history.outcome(), plan, run);
+        self.count_as(run.history.verdict().outcome, plan, run);
     }
 
     /// Counts the messages and the faults of a run that the failure of a node has ended. It has no outcome.
@@ -141,7 +141,7 @@ impl Tally {
         let CheckedRun { record, history } = run;
         *self.outcomes.entry(outcome).or_default() += 1;
         self.operations += record.planned as u64;
-        self.final_reads += (history.operations() - record.planned) as u64;
+        self.final_reads += (history.metadata().operation_count - record.planned) as u64;
         self.traffic.add(&record.traffic);
         self.situations.add_run(run);
         self.load.add(&record.load);
@@ -157,7 +157,8 @@ impl Tally {
         }
         if outcome == Outcome::Unknown {
             let reasons = history
-                .unknown()
+                .verdict()
+                .unknown
                 .iter()
                 .map(|unknown| history.why_briefly(unknown));
             for reason in reasons.collect::<BTreeSet<_>>() {
@@ -178,7 +179,7 @@ impl Tally {
             self.count_big_writes(plan, run);
         }
         if !record.facts.has(Fact::UnseenTimers) {
-            for delay in history.delays() {
+            for delay in history.verdict().figures.delays() {
                 *self.delays.entry(delay / 1_000_000).or_default() += 1;
             }
         }

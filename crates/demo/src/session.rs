@@ -179,7 +179,7 @@ pub(super) fn check<N: Steppable>(
     width: usize,
 ) -> Result<CommandOutput, Refusal> {
     let run = play.check()?;
-    let outcome = run.history.outcome();
+    let outcome = run.history.verdict().outcome;
     let report = sibcheck_reports::verdict(&*run.history, width - 2);
     let lines = report.lines().map(|line| format!("  {line}\n"));
     let mut text: String = lines.collect();

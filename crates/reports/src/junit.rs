@@ -327,11 +327,11 @@ fn add_verification(suite: &mut TestSuite, verification: &Verification) {
     suite.add_property(property("outcome", &verification.found.outcome().name()));
     match &verification.found {
         HistoryVerdicts::OneClaim(checked) => {
-            suite.add_property(property("claim", &checked.claim_name()));
+            suite.add_property(property("claim", &checked.verdict().claim_name));
             suite.add_properties(levels(Levels::of_history(&**checked)));
             suite.add_test_cases(cases_of_history(&**checked));
             if let Some(caveat) = crate::levels::caveat(&**checked) {
-                let name = format!("{}{caveat}", checked.claim_name());
+                let name = format!("{}{caveat}", checked.verdict().claim_name);
                 let proofs = crate::levels::failures(&**checked)
                     .into_iter()
                     .filter_map(|failure| failure.violations().first().map(describe));
@@ -374,11 +374,11 @@ fn add_verification(suite: &mut TestSuite, verification: &Verification) {
 fn cases_of_history(checked: &dyn AnyCheckedHistory) -> Vec<TestCase> {
     let violations = checked.violations();
     let mut cases = invariants(
-        checked.promise(),
+        checked.verdict().promise,
         checked.exercised().into_iter(),
         Some(&violations),
     );
-    let unknown = checked.unknown().iter();
+    let unknown = checked.verdict().unknown.iter();
     cases.extend(unknown.map(|unknown| inconclusive("decided", &checked.why(unknown))));
     cases
 }
@@ -461,7 +461,7 @@ fn replay(replayed: &ReplayResult) -> TestSuite {
         all.extend(replayed.scripts.get(&case.path).map(ToString::to_string));
         if let Some(evidence) = &result.evidence {
             all.extend(evidence.violations().iter().map(describe));
-            let unknown = evidence.unknown().iter();
+            let unknown = evidence.verdict().unknown.iter();
             all.extend(unknown.map(|each| format!("not tested: {}", evidence.why(each))));
         }
         let all = all.join("\n\n");

@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 
 /// The verdict, if it is on transactions and has not been withheld.
 fn transactions(checked: &dyn AnyCheckedHistory) -> Option<&CheckedHistory<Transaction>> {
-    let mut unknown = checked.unknown().iter();
+    let mut unknown = checked.verdict().unknown.iter();
     if unknown.any(|each| matches!(each.reason, Reason::Assumption(_))) {
         return None;
     }
@@ -113,7 +113,9 @@ impl Levels {
 
 /// What the first line must say beside a verdict of transactions that is no violation, after a comma.
 pub(super) fn caveat(checked: &dyn AnyCheckedHistory) -> Option<String> {
-    if transactions(checked)?.history.tables.is_bank() && checked.outcome() != Outcome::Violated {
+    if transactions(checked)?.history.tables.is_bank()
+        && checked.verdict().outcome != Outcome::Violated
+    {
         return Some(", but only totals and balances were checked".to_owned());
     }
     let (_, levels) = Levels::of_history(checked)?

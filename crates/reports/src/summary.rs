@@ -293,9 +293,9 @@ fn verify(verified: &VerifyResult) -> Item {
     }
     let (line, details) = match &verification.found {
         HistoryVerdicts::OneClaim(checked) => {
-            let claim = claim(checked.claim_name(), Levels::of_history(&**checked));
+            let claim = claim(checked.verdict().claim_name, Levels::of_history(&**checked));
             let caveat = crate::levels::caveat(&**checked)
-                .map(|caveat| format!("claim {}{caveat}", checked.claim_name()));
+                .map(|caveat| format!("claim {}{caveat}", checked.verdict().claim_name));
             let line = headline(&**checked).or(caveat).unwrap_or(claim);
             (line, verdict(&**checked))
         }

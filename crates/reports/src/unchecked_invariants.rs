@@ -33,8 +33,8 @@ impl UncheckedInvariants {
 
     pub(super) fn of_history(checked: &dyn AnyCheckedHistory) -> Self {
         Self::new(
-            checked.outcome(),
-            checked.promise(),
+            checked.verdict().outcome,
+            checked.verdict().promise,
             checked.exercised().into_iter(),
         )
     }

@@ -71,7 +71,7 @@ impl DemandRun {
             client_messages: trace.lines().filter_map(client_message).collect(),
             among_nodes: trace
                 .lines()
-                .filter(|line| is_among_nodes(line, history.nodes()))
+                .filter(|line| is_among_nodes(line, history.metadata().nodes))
                 .count(),
             run,
         }
@@ -79,7 +79,7 @@ impl DemandRun {
 
     /// Whether no operation was denied and nothing was violated.
     pub fn is_met(&self) -> bool {
-        self.denied.is_none() && self.run.history.outcome() != Outcome::Violated
+        self.denied.is_none() && self.run.history.verdict().outcome != Outcome::Violated
     }
 
     /// Why the demand is not met.

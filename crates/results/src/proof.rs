@@ -35,7 +35,7 @@ impl Proof {
     /// Whether it proves the failure of a node and no violation.
     pub fn is_of_a_failure(&self) -> bool {
         self.breach.as_ref().is_some_and(Breach::is_breakdown)
-            && self.run.history.outcome() != Outcome::Violated
+            && self.run.history.verdict().outcome != Outcome::Violated
     }
 
     /// The violation in the logs of its run, if any.
@@ -52,7 +52,7 @@ impl Proof {
 
     /// Whether no fault can have affected anything in the run that proves it.
     pub fn is_faultless(&self) -> bool {
-        let mut faults = self.run.history.faults().iter();
+        let mut faults = self.run.history.metadata().faults.iter();
         !faults.any(FaultRecord::may_have_affected)
     }
 }

@@ -80,7 +80,7 @@ impl SubjectResult {
     /// The invariants for this kind of object, each with how often there was something to test.
     pub fn tested(&self) -> impl Iterator<Item = (Invariant, u64)> {
         let all = with_workload!(self.shape.workload(), W => {
-            <<W as Workload>::Object as Object>::tested(self.promise())
+            <<W as Workload>::Object as Object>::promised_invariants(self.promise())
         });
         let times = |invariant: &Invariant| (*invariant, self.tally.exercised.count(*invariant));
         all.iter().map(times)

@@ -85,7 +85,7 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
     );
     let (plan, observed) = again.smallest.unwrap();
     assert!(plan.operations() <= 4, "{:?}", plan.clients);
-    assert_eq!(observed.run.history.outcome(), Outcome::Violated);
+    assert_eq!(observed.run.history.verdict().outcome, Outcome::Violated);
     assert_eq!(again.repeats, None, "it fails alike each time");
     assert!(tries > 0 && again.tries > 0);
 }

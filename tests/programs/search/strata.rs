@@ -59,7 +59,7 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
     };
     let outcome = |subject: &ProgramUnderTest, seed| {
         let checked_run = subject.run(&plan(seed), Purpose::Search).unwrap().run;
-        checked_run.history.outcome()
+        checked_run.history.verdict().outcome
     };
     of_each(&[0, 1, 77, 123_456, 900_000_001, 31, 58], |&first| {
         let forgetful = subject(first, &[]);
@@ -71,7 +71,11 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
     let mut ahead = Vec::new();
     for seed in 0..STRATA {
         let checked_run = correct.run(&plan(seed), Purpose::Search).unwrap().run;
-        assert_eq!(checked_run.history.outcome(), Outcome::Valid, "seed {seed}");
+        assert_eq!(
+            checked_run.history.verdict().outcome,
+            Outcome::Valid,
+            "seed {seed}"
+        );
         ahead.push(count(&checked_run.record, CONTEXTS_AHEAD));
     }
     assert!(ahead[0] == 0 && ahead[2] > 20, "{ahead:?}");
@@ -107,7 +111,8 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         assert_eq!(observed.breach, None);
         observed.run
     };
-    let violated = |checked_run: &CheckedRun| checked_run.history.outcome() == Outcome::Violated;
+    let violated =
+        |checked_run: &CheckedRun| checked_run.history.verdict().outcome == Outcome::Violated;
     let flags = ["--delete-all", "--no-deleted-leaves", "--winner-only"];
     of_each(&flags, |flag| {
         for first in [0, 33] {

@@ -256,7 +256,7 @@ fn first_violation(name: &str, flag: &str, seeds: Range<u64>, left_out: Kinds) -
     seeds.into_iter().find(|seed| {
         let plan = generate(&shape, &mut SeededChoices::new(*seed), String::new());
         let run = subject.run(&plan, Purpose::Search).unwrap().run;
-        run.history.outcome() == Outcome::Violated
+        run.history.verdict().outcome == Outcome::Violated
     })
 }
 

@@ -312,9 +312,9 @@ fn nodes_that_stay_apart_are_not_waited_for_long() {
         };
         let subject = ProgramUnderTest::new(program);
         let checked_run = subject.run(&plan, purpose).unwrap().run;
-        assert_eq!(checked_run.history.outcome(), Outcome::Violated);
+        assert_eq!(checked_run.history.verdict().outcome, Outcome::Violated);
         assert_eq!(subject.real_time_because(), None);
-        let reads = checked_run.history.operations() - checked_run.record.planned;
+        let reads = checked_run.history.metadata().operation_count - checked_run.record.planned;
         let rounds = reads / (plan.nodes as usize * plan.keys.len());
         // Two reads come before the wait, which takes ten rounds, or three while shrinking. On a busy machine
         // nodes may miss as many again.
@@ -392,7 +392,7 @@ fn the_first_node_may_be_restarted_before_any_request() {
     let observed = ProgramUnderTest::new(program).run(&plan, Purpose::Search);
     let observed = observed.unwrap();
     assert!(observed.breach.is_none(), "{:?}", observed.breach);
-    assert_eq!(observed.run.history.outcome(), Outcome::Valid);
+    assert_eq!(observed.run.history.verdict().outcome, Outcome::Valid);
 }
 
 #[test]

@@ -52,7 +52,7 @@ fn first_violation(mistake: &str, seed: u64, most: u64) -> Option<u64> {
         let seed = seed.wrapping_add(run - LOWER_RUNS);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
         let checked_run = subject.run(&plan, Purpose::Search).unwrap().run;
-        (checked_run.history.outcome() == Outcome::Violated).then_some(run + 1)
+        (checked_run.history.verdict().outcome == Outcome::Violated).then_some(run + 1)
     })
 }
 

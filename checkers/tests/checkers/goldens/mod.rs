@@ -75,7 +75,7 @@ fn draw<A: Object>(history: &History<A>, promise: Promise) -> String {
             String::new()
         };
         let key = &history.keys[violation.key as usize];
-        let of_key = if A::has_keys(history) {
+        let of_key = if A::info(history).has_keys {
             format!(" of {key}")
         } else {
             String::new()

@@ -103,7 +103,7 @@ fn found(history: &RegisterHistory) -> BTreeMap<Invariant, bool> {
             verdict.outcome != Outcome::Violated
         );
         for invariant in WEAKER {
-            if Action::tested(claim.into()).contains(&invariant) {
+            if Action::promised_invariants(claim.into()).contains(&invariant) {
                 let violation = verdict.violations.iter().find(|v| v.invariant == invariant);
                 let is_violated = violation.is_some();
                 assert_eq!(*found.entry(invariant).or_insert(is_violated), is_violated);

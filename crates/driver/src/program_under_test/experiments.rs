@@ -236,7 +236,7 @@ fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusi
 /// Whether a plan's claim holds by means of messages between the nodes.
 fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> {
     let run = run(subject, plan)?;
-    match run.history.outcome() {
+    match run.history.verdict().outcome {
         _ if run.record.traffic.between == 0 => Ok(false),
         Outcome::Unknown => Err(Inconclusive::Unavailable),
         outcome => Ok(outcome == Outcome::Valid),

@@ -405,8 +405,9 @@ impl ProgramUnderTest {
             }
             breach => (None, breach.or_else(|| Breach::of_recovery(&run))),
         };
-        let found =
-            run.history.outcome() == Outcome::Violated || of_machine.is_some() || breach.is_some();
+        let found = run.history.verdict().outcome == Outcome::Violated
+            || of_machine.is_some()
+            || breach.is_some();
         let logging = if purpose == Purpose::Search {
             self.logging
         } else {
@@ -442,7 +443,7 @@ impl ProgramUnderTest {
             return Err(RunError::Interrupted);
         }
         if let Some(failure) = of_machine
-            && run.history.outcome() != Outcome::Violated
+            && run.history.verdict().outcome != Outcome::Violated
         {
             return Err(RunError::Machine(failure.to_string()));
         }

@@ -25,7 +25,7 @@ pub(super) fn explain(reading: &Reading<'_>) -> Vec<Remark> {
         return remarks;
     };
     let mut kinds = BTreeSet::new();
-    for op in (0..).map(OpId).take(checked.operations()) {
+    for op in (0..).map(OpId).take(checked.metadata().operation_count) {
         let [request, response] = checked.exchange(op, &|_| None);
         let ending = match checked.operation(op).status {
             Status::Ok => "completed",

@@ -22,7 +22,7 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
         return Vec::new();
     };
     let mut steps = Vec::new();
-    for moment in checked.timeline(checked.lead()).moments {
+    for moment in checked.violation(checked.lead()).timeline().moments {
         if let MomentKind::Operation(op) = moment.what
             && let Some(lines) = reading.places.lines_of(checked, op)
         {

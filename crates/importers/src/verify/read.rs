@@ -87,9 +87,9 @@ fn is_about_sessions(options: &Options<'_>, history: &AnyHistory) -> bool {
 /// Withholds a valid verdict on such a claim if no client has a second operation, since nothing could have broken it.
 fn demand_sessions(checked: &mut dyn AnyCheckedHistory) {
     let mut clients = BTreeSet::new();
-    let has_session =
-        OpId::all(checked.operations()).any(|op| !clients.insert(checked.operation(op).client));
-    if has_session || checked.outcome() != Outcome::Valid {
+    let has_session = OpId::all(checked.metadata().operation_count)
+        .any(|op| !clients.insert(checked.operation(op).client));
+    if has_session || checked.verdict().outcome != Outcome::Valid {
         return;
     }
     let why = "no client has two operations, so there is no session to check; name the clients with --field client=PATH";

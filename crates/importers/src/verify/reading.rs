@@ -57,7 +57,8 @@ impl<'a> Reading<'a> {
 
     /// The name of the object, such as `register`.
     pub(super) fn object(&self) -> &'static str {
-        self.checked().map_or("", AnyCheckedHistory::object)
+        self.checked()
+            .map_or("", |checked| checked.metadata().object)
     }
 
     /// Whether the file was checked as a register, although the user has not said that it is one.

@@ -35,7 +35,9 @@ impl Reading<'_> {
 
     /// The key of the first violation, if there are other keys too.
     fn violated_key(&self) -> Option<u32> {
-        let checked = self.checked().filter(|checked| checked.keys().len() > 1)?;
+        let checked = self
+            .checked()
+            .filter(|checked| checked.metadata().keys.len() > 1)?;
         let step = *checked.violations().first()?.evidence.first()?;
         Some(checked.operation(step).key)
     }

@@ -51,7 +51,7 @@ impl HistoryVerdicts {
     /// The outcome.
     pub fn outcome(&self) -> Outcome {
         match self {
-            Self::OneClaim(checked) => checked.outcome(),
+            Self::OneClaim(checked) => checked.verdict().outcome,
             Self::Strongest { strongest, .. } => strongest.outcome(),
             Self::ByClaim { verdicts, .. } => verdicts.outcome(),
             Self::CollectionsByClaim { verdicts, .. } => verdicts.outcome(),

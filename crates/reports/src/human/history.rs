@@ -20,22 +20,22 @@ pub(super) fn write_history(
     others: Others,
     width: usize,
 ) -> fmt::Result {
-    let promise = checked.promise();
+    let promise = checked.verdict().promise;
     let monotonic = if promise.replica_monotonic {
         ", replica-monotonic"
     } else {
         ""
     };
     let unchecked = UncheckedInvariants::of_history(checked);
-    let note = match checked.header().model {
+    let note = match checked.metadata().header.model {
         ObjectModel::Context => levels::caveat(checked).unwrap_or_default(),
         ObjectModel::Replica => unchecked.headline(None),
     };
     writeln!(
         out,
         "{} (claim {}{monotonic}){scope}{note}",
-        verdict_word(checked.outcome()),
-        checked.claim_name()
+        verdict_word(checked.verdict().outcome),
+        checked.verdict().claim_name
     )?;
     write_violations(out, checked, picture, others, width)?;
     let tests = checked
@@ -44,24 +44,27 @@ pub(super) fn write_history(
         .filter(|(_, times)| *times > 0);
     let tests = tests.map(|(invariant, times)| format!("{} {invariant}", thousands(times)));
     let tests = tests.collect::<Vec<_>>().join(", ");
-    let mut figures = vec![count(checked.operations() as u64, "operation")];
+    let mut figures = vec![count(
+        checked.metadata().operation_count as u64,
+        "operation",
+    )];
     // Of other objects, keys belong to what is asked.
-    if checked.has_keys() {
-        figures.push(count(checked.keys().len() as u64, "key"));
+    if checked.metadata().has_keys {
+        figures.push(count(checked.metadata().keys.len() as u64, "key"));
     }
-    figures.push(count(checked.clients().len() as u64, "client"));
-    if !checked.nodes().is_empty() {
-        figures.push(count(checked.nodes().len() as u64, "node"));
+    figures.push(count(checked.metadata().clients.len() as u64, "client"));
+    if !checked.metadata().nodes.is_empty() {
+        figures.push(count(checked.metadata().nodes.len() as u64, "node"));
     }
     writeln!(out, "{}", row("history", &figures.join(", "), width))?;
-    let is_brief = others == Others::Number && checked.outcome() == Outcome::Violated;
+    let is_brief = others == Others::Number && checked.verdict().outcome == Outcome::Violated;
     if !tests.is_empty() && !is_brief {
         writeln!(out, "{}", row("checks", &tests, width))?;
     }
     if let Some(unchecked) = unchecked.summary() {
         writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
-    if let Some(how) = checked.how_decided()
+    if let Some(how) = checked.verdict().figures.how_decided()
         && !is_brief
     {
         writeln!(out, "{}", row("method", &how, width))?;
@@ -71,7 +74,7 @@ pub(super) fn write_history(
     }
     write_unknown(out, checked, width)?;
     for failure in levels::failures(checked) {
-        writeln!(out, "\n  not {}:", failure.claim_name())?;
+        writeln!(out, "\n  not {}:", failure.verdict().claim_name)?;
         write_violations(out, &failure, "", others, width)?;
     }
     match kept(checked, "the history") {
@@ -253,7 +256,7 @@ pub(super) fn write_unknown(
     checked: &dyn AnyCheckedHistory,
     width: usize,
 ) -> fmt::Result {
-    let all = checked.unknown();
+    let all = checked.verdict().unknown;
     // A history may have thousands of keys, for each of which the same is lacking.
     for unknown in all.iter().take(MAX_UNKNOWN_REASONS) {
         let more = match unknown.reason {

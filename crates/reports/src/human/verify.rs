@@ -70,7 +70,7 @@ fn write_verification(
                 .as_ref()
                 .and_then(|source| source.error.as_ref());
             let scope = match error {
-                Some(error) if checked.outcome() == Outcome::Valid => {
+                Some(error) if checked.verdict().outcome == Outcome::Valid => {
                     format!(" only before line {}, which has an error", error.line)
                 }
                 _ => String::new(),

@@ -150,7 +150,9 @@ pub fn verification(verification: &Verification) -> Json {
 
 fn verify_report(verification: &Verification) -> objects::VerifyReport {
     let (operations, verdict) = match &verification.found {
-        HistoryVerdicts::OneClaim(checked) => (checked.operations(), checked.to_json()),
+        HistoryVerdicts::OneClaim(checked) => {
+            (checked.metadata().operation_count, checked.to_json())
+        }
         HistoryVerdicts::Strongest { history, strongest } => {
             (history.operations.len(), strongest.to_json(history))
         }

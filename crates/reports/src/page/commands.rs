@@ -192,7 +192,7 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
     let (title, content) = match &verification.found {
         HistoryVerdicts::OneClaim(checked) => {
             let caveat = crate::levels::caveat(&**checked)
-                .map(|caveat| format!("Claim {}{caveat}", checked.claim_name()));
+                .map(|caveat| format!("Claim {}{caveat}", checked.verdict().claim_name));
             (
                 title(&**checked).or(caveat),
                 proof::checked_history(&**checked, "", at),

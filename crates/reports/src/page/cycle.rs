@@ -2,7 +2,9 @@
 
 use maud::{Markup, html};
 use sibcheck_checkers::{
-    AnyCheckedHistory, Object as _, display, history::OpId, transactions::Transaction,
+    AnyCheckedHistory, display,
+    history::OpId,
+    transactions::{Transaction, label_in_proof},
 };
 
 use super::diagram::short;
@@ -21,7 +23,7 @@ pub(super) fn cycle(checked: &dyn AnyCheckedHistory, at: usize, name: &str) -> O
     let violation = checked.of::<Transaction>()?.verdict.violations.get(at)?;
     let edges = violation.finding.cycle();
     edges.first()?;
-    let label = |op: OpId| Transaction::label(violation, op).unwrap_or_default();
+    let label = |op: OpId| label_in_proof(violation, op);
     let top = |row: i32| GAP / 2 + row * (HEIGHT + GAP);
     let rows = i32::try_from(edges.len()).ok()?;
     let width = GAP + WIDTH + 4;
@@ -40,7 +42,7 @@ pub(super) fn cycle(checked: &dyn AnyCheckedHistory, at: usize, name: &str) -> O
                     @let y = top(row);
                     @let bottom = y + HEIGHT;
                     @let [steps, _] = checked.exchange(edge.from, &|_| None);
-                    @let client = &checked.clients()[checked.operation(edge.from).client as usize];
+                    @let client = &checked.metadata().clients[checked.operation(edge.from).client as usize];
                     g.version data-find=(steps) {
                         title { (label(edge.from)) ": " (steps) }
                         rect x=(GAP) y=(y) width=(WIDTH) height=(HEIGHT) rx="6" {}
@@ -57,13 +59,13 @@ pub(super) fn cycle(checked: &dyn AnyCheckedHistory, at: usize, name: &str) -> O
                         path d={ "M" (middle) " " (bottom) (way) } marker-end={ "url(#" (marker) ")" } {}
                         text.beside x=(middle + 10) y=(bottom + GAP / 2 + 4) {
                             (edge.dependency.name())
-                            @if let Some(key) = edge.key { " on key " (short(&display::key(checked.keys()[key as usize].as_str()), LINE / 2)) }
+                            @if let Some(key) = edge.key { " on key " (short(&display::key(checked.metadata().keys[key as usize].as_str()), LINE / 2)) }
                         }
                     }
                 }
             }
             figcaption { "Each transaction must precede the next, and the last one the first." }
         }
-        ul.relations { @for line in checked.timeline(at).links.lines() { li { (line) } } }
+        ul.relations { @for line in checked.violation(at).timeline().links.lines() { li { (line) } } }
     })
 }

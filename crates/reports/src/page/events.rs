@@ -31,7 +31,13 @@ pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &str, name: &str) -
     let displayed = select(&rows);
     let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).collect();
     categories.remove(&Category::Proof);
-    let position = |name: &str| checked.nodes().iter().position(|node| node == name);
+    let position = |name: &str| {
+        checked
+            .metadata()
+            .nodes
+            .iter()
+            .position(|node| node == name)
+    };
     // The row of a client or of a service belongs to the node at its other end.
     let node = |row: &TimelineRow| position(&row.place).or_else(|| position(&row.peer.as_ref()?.1));
     html! {
@@ -41,7 +47,7 @@ pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &str, name: &str) -
         }
         div.events {
             form autocomplete="off" hidden {
-                @for (position, node) in checked.nodes().iter().enumerate() {
+                @for (position, node) in checked.metadata().nodes.iter().enumerate() {
                     label { input type="checkbox" name="node" value=(position) checked; (node) }
                 }
                 @for category in categories {

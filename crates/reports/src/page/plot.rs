@@ -79,10 +79,10 @@ const MIN_RESPONSES: u64 = 20;
 pub(super) fn latencies(checked: &dyn AnyCheckedHistory) -> Markup {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
     let first = checked
-        .steps(&OpId::all(checked.operations().min(1)).collect::<Vec<_>>())
+        .steps(&OpId::all(checked.metadata().operation_count.min(1)).collect::<Vec<_>>())
         .pop();
     let in_time = first.is_some_and(|step| step.clock == Clock::Nanoseconds);
-    let operations = OpId::all(checked.operations()).map(|op| checked.operation(op));
+    let operations = OpId::all(checked.metadata().operation_count).map(|op| checked.operation(op));
     for power in operations.filter_map(|operation| operation.latency_power()) {
         *by_power.entry(power).or_default() += 1;
     }

@@ -78,7 +78,7 @@ pub(super) fn checked_history(checked: &dyn AnyCheckedHistory, text: &str, at: u
         } @else if let Some(levels) = Levels::of_history(checked) {
             ul { @for (label, text) in levels.rows() { li { (label) ": " (text) } } }
             @for (nth, failure) in levels::failures(checked).iter().enumerate() {
-                h2 { "Not " (failure.claim_name()) ". " (title(failure).unwrap_or_default()) }
+                h2 { "Not " (failure.verdict().claim_name) ". " (title(failure).unwrap_or_default()) }
                 (violation(failure, 0, &run, &format!("p{at}-level{nth}")))
             }
         } @else {
@@ -102,7 +102,7 @@ fn violation(checked: &dyn AnyCheckedHistory, at: usize, run: &RunTrace, name: &
     html! {
         @for detail in &explanation.details { p { (detail) } }
         @if !explanation.usual_cause.is_empty() { p { strong { "Usual cause: " } (explanation.usual_cause) } }
-        p.subject { "Violation: " strong { (violated.anomaly) } " (claim " (checked.claim_name()) "). The rule: " (violated.anomaly.statement) "." }
+        p.subject { "Violation: " strong { (violated.anomaly) } " (claim " (checked.verdict().claim_name) "). The rule: " (violated.anomaly.statement) "." }
         (legend())
         @if let Some(cycle) = cycle(checked, at, name) { (cycle) }
         (figure(&proof, name, "The steps of the proof, in order of time"))
@@ -147,7 +147,7 @@ fn steps(
             @if is_linked { a.moment href={ "#" (step_id(name, step)) } title="Show it in the timeline" { (text) } } @else { (text) }
         }
     };
-    let timeline = checked.timeline(at);
+    let timeline = checked.violation(at).timeline();
     let party = |lane: usize| picture.lanes.get(lane).map(|lane| Outside(&lane.name));
     html! {
         div.scroll tabindex="0" role="group" aria-label="The steps as a table" { table.steps {
@@ -256,7 +256,7 @@ fn others(
 fn without_violation(checked: &dyn AnyCheckedHistory, run: &RunTrace, at: usize) -> Markup {
     let picture = run.picture(checked, None, Scope::Proof);
     html! {
-        p.subject { "claim " (checked.claim_name()) }
+        p.subject { "claim " (checked.verdict().claim_name) }
         @if !picture.is_empty() {
             (legend())
             (figure(&picture, &format!("p{at}"), "The first operations, in order of time"))
@@ -266,9 +266,9 @@ fn without_violation(checked: &dyn AnyCheckedHistory, run: &RunTrace, at: usize)
 
 fn untested(checked: &dyn AnyCheckedHistory) -> Markup {
     html! {
-        @if !checked.unknown().is_empty() {
+        @if !checked.verdict().unknown.is_empty() {
             h2 { "Not tested" }
-            ul { @for unknown in checked.unknown() { li { (checked.why(unknown)) } } }
+            ul { @for unknown in checked.verdict().unknown { li { (checked.why(unknown)) } } }
         }
     }
 }
@@ -280,7 +280,7 @@ fn history(checked: &dyn AnyCheckedHistory) -> Markup {
     situations.add_history(checked);
     html! {
         details {
-            summary { "What this history tested: " (count(checked.operations() as u64, "operation")) }
+            summary { "What this history tested: " (count(checked.metadata().operation_count as u64, "operation")) }
             (plot::counts("Tests of each invariant", exercised.iter().map(|(invariant, times)| (invariant.name(), *times))))
             (plot::counts("Situations", situations.iter()))
             (plot::latencies(checked))
@@ -304,7 +304,7 @@ pub(super) fn by_claim<A: Object>(
             @let checked = CheckedHistory { history: Arc::clone(history), verdict: verdict.clone() };
             @let title = title(&checked);
             h2 { "fails: " (verdict.claim) " (" (A::summary(verdict.claim)) ")" }
-            @if checked.outcome() == Outcome::Violated {
+            @if checked.verdict().outcome == Outcome::Violated {
                 @if let Some(title) = title { p { (title) } }
                 (violation(&checked, checked.lead(), &RunTrace::read(&checked, ""), &format!("p{at}s{place}")))
             }

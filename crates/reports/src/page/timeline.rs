@@ -75,7 +75,7 @@ pub(super) fn timeline(checked: &dyn AnyCheckedHistory, at: usize, around: &Pict
                     @for (top, row) in (1..).map(|row| row * ROW).zip(&rows) {
                         @let op = checked.operation(row.op);
                         @let [request, response] = checked.exchange(row.op, &|_| None);
-                        @let text = format!("{}: {request} → {response}", Outside(&checked.clients()[op.client as usize]));
+                        @let text = format!("{}: {request} → {response}", Outside(&checked.metadata().clients[op.client as usize]));
                         @let from = x(op.invoked);
                         @let to = x(interval(row).1.unwrap_or(end));
                         g.bar.wrong[row.is_wrong].unknown[op.status != Status::Ok] data-find=(text) {

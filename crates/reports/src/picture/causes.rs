@@ -36,7 +36,7 @@ pub(super) fn of(
     steps: &Steps,
 ) -> Vec<Relation> {
     let mut found: BTreeSet<(usize, usize, Reason)> = BTreeSet::new();
-    for link in checked.links(violation) {
+    for link in checked.violation(violation).links() {
         if let (Some(from), Some(to)) = (steps.number(link.from), steps.number(link.to)) {
             found.insert((to, from, link.relation));
         }

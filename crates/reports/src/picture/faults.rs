@@ -115,11 +115,11 @@ pub(super) fn of<'j>(
     steps: &Steps,
 ) -> Vec<DrawnFault<'j>> {
     if let Some(at) = violation {
-        let moments = checked.timeline(at).moments.into_iter();
+        let moments = checked.violation(at).timeline().moments.into_iter();
         return moments
             .filter_map(|moment| match moment.what {
                 MomentKind::Fault(at) => Some(DrawnFault {
-                    fault: checked.faults().get(at)?,
+                    fault: checked.metadata().faults.get(at)?,
                     label: moment.label,
                     text: moment.text,
                 }),
@@ -128,7 +128,7 @@ pub(super) fn of<'j>(
             .collect();
     }
     let (begin, end) = steps.span;
-    let faults = checked.faults().iter();
+    let faults = checked.metadata().faults.iter();
     let overlapping = faults.filter(|fault| {
         fault.may_have_affected()
             && fault.began <= end

@@ -22,7 +22,7 @@ pub(super) fn of(
     // The first node that each client asked, in the order in which the clients began.
     let mut clients: Vec<(u32, u32)> = Vec::new();
     let mut nodes: BTreeSet<u32> = BTreeSet::new();
-    let named = checked.nodes().len();
+    let named = checked.metadata().nodes.len();
     for op in &steps.drawn {
         let operation = checked.operation(*op);
         if !clients
@@ -46,7 +46,8 @@ pub(super) fn of(
     // `n2` comes before `n10`.
     nodes.order_by_key(|node| {
         checked
-            .nodes()
+            .metadata()
+            .nodes
             .get(*node as usize)
             .map(|name| (name.as_str().len(), name))
     });
@@ -71,8 +72,8 @@ pub(super) fn of(
 
 fn lane(checked: &dyn AnyCheckedHistory, party: Party) -> Lane {
     let name = match party {
-        Party::Client(client) => checked.clients().get(client as usize),
-        Party::Node(node) => checked.nodes().get(node as usize),
+        Party::Client(client) => checked.metadata().clients.get(client as usize),
+        Party::Node(node) => checked.metadata().nodes.get(node as usize),
     };
     Lane {
         name: name.map_or("?", Name::as_str).to_owned(),

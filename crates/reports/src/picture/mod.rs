@@ -178,7 +178,7 @@ impl Picture {
             spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
             relations: violation.map_or_else(Vec::new, |at| causes::of(checked, at, &steps)),
             left_out: LeftOut {
-                operations: checked.operations() - steps.drawn.len(),
+                operations: checked.metadata().operation_count - steps.drawn.len(),
                 messages: all - messages.into_iter().filter(is_counted).count(),
             },
             lanes,

@@ -51,11 +51,13 @@ impl States {
         (begin, end): (TimeNs, TimeNs),
         max: usize,
     ) -> Changes {
-        let keys: BTreeSet<&str> = checked.keys().iter().map(Name::as_str).collect();
-        let drawn = steps
-            .drawn
-            .iter()
-            .filter_map(|op| checked.keys().get(checked.operation(*op).key as usize));
+        let keys: BTreeSet<&str> = checked.metadata().keys.iter().map(Name::as_str).collect();
+        let drawn = steps.drawn.iter().filter_map(|op| {
+            checked
+                .metadata()
+                .keys
+                .get(checked.operation(*op).key as usize)
+        });
         let drawn: BTreeSet<&str> = drawn.map(Name::as_str).collect();
         let collect = |with_logs: bool| {
             let mut latest = BTreeMap::new();
@@ -68,7 +70,7 @@ impl States {
                     with_logs || part != LOG
                 };
                 let node = (0..)
-                    .zip(checked.nodes())
+                    .zip(checked.metadata().nodes)
                     .find(|(_, name)| name.as_str() == change.node);
                 if let Some((node, _)) = node
                     && is_wanted

@@ -38,17 +38,17 @@ impl Steps {
         let mut proof = Vec::new();
         let mut expected = BTreeMap::new();
         if let Some(at) = violation {
-            let moments = checked.timeline(at).moments;
+            let moments = checked.violation(at).timeline().moments;
             proof.extend(moments.iter().filter_map(|moment| match moment.what {
                 MomentKind::Operation(op) => Some(op),
                 MomentKind::Fault(_) | MomentKind::LeftOut(_) => None,
             }));
-            expected.extend(checked.expected(at));
+            expected.extend(checked.violation(at).expected());
         }
         let numbers = proof.iter().copied().zip(1..).collect();
         let mut drawn: BTreeSet<OpId> = proof.iter().copied().collect();
         if violation.is_none() {
-            drawn.extend(OpId::all(checked.operations()).take(MAX_WITHOUT_PROOF));
+            drawn.extend(OpId::all(checked.metadata().operation_count).take(MAX_WITHOUT_PROOF));
         }
         drawn.extend(around(checked, &proof, scope.operations()));
         drawn.extend(violation.map_or_else(Vec::new, |at| differing(checked, at)));
@@ -78,8 +78,8 @@ impl Steps {
         let bar = |&op: &OpId| {
             let operation = checked.operation(op);
             let [request, response] = checked.exchange(op, &|source| self.number(source));
-            let key = if checked.has_keys() {
-                checked.keys().get(operation.key as usize)
+            let key = if checked.metadata().has_keys {
+                checked.metadata().keys.get(operation.key as usize)
             } else {
                 None
             };
@@ -125,7 +125,7 @@ const MAX_OTHER_WRITES: usize = 3;
 fn other_writes(checked: &dyn AnyCheckedHistory, proof: &[OpId]) -> Vec<OpId> {
     let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
     let (_, end) = span(checked, proof);
-    let others = OpId::all(checked.operations()).filter(|op| {
+    let others = OpId::all(checked.metadata().operation_count).filter(|op| {
         let operation = checked.operation(*op);
         operation.is_write
             && operation.invoked <= end
@@ -147,7 +147,7 @@ fn around(checked: &dyn AnyCheckedHistory, proof: &[OpId], most: usize) -> Vec<O
     }
     let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
     let (begin, end) = span(checked, proof);
-    let mut others: Vec<(bool, TimeNs, OpId)> = OpId::all(checked.operations())
+    let mut others: Vec<(bool, TimeNs, OpId)> = OpId::all(checked.metadata().operation_count)
         .map(|op| {
             let operation = checked.operation(op);
             let at = operation.invoked;

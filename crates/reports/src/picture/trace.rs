@@ -144,7 +144,7 @@ impl Trace {
     /// The messages of which a history itself says that a fault hit them.
     fn of_faults(checked: &dyn AnyCheckedHistory) -> Self {
         let mut messages = Vec::new();
-        for fault in checked.faults() {
+        for fault in checked.metadata().faults {
             let (fate, arrives) = match fault.kind {
                 FaultKind::Reorder | FaultKind::Pause(_) => (Fate::Late, true),
                 FaultKind::Duplicate => (Fate::Again, true),
@@ -184,8 +184,8 @@ struct Parties<'j>(BTreeMap<&'j str, Party>);
 
 impl<'j> Parties<'j> {
     fn of(checked: &'j dyn AnyCheckedHistory) -> Self {
-        let clients = (0..).map(Party::Client).zip(checked.clients());
-        let nodes = (0..).map(Party::Node).zip(checked.nodes());
+        let clients = (0..).map(Party::Client).zip(checked.metadata().clients);
+        let nodes = (0..).map(Party::Node).zip(checked.metadata().nodes);
         let named = clients.chain(nodes);
         Self(
             named

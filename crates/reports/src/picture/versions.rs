@@ -250,7 +250,7 @@ fn disagreement(
     key: u32,
     writes: &[OpId],
 ) -> Option<Disagreement> {
-    let name = checked.keys().get(key as usize)?;
+    let name = checked.metadata().keys.get(key as usize)?;
     let violations = checked.violations();
     let mut of_clocks = violations
         .iter()

@@ -111,7 +111,7 @@ impl Way {
         }
         let reached = Propagation::from(trace, operation.node, operation.invoked, carries);
         let name = |node: u32| {
-            let name = checked.nodes().get(node as usize);
+            let name = checked.metadata().nodes.get(node as usize);
             name.map_or("?", Name::as_str).to_owned()
         };
         let mut hops: Vec<(TimeNs, u32, u32)> = Vec::new();
@@ -123,7 +123,7 @@ impl Way {
             }
         }
         hops.order();
-        let missed = (0..).take(checked.nodes().len());
+        let missed = (0..).take(checked.metadata().nodes.len());
         let missed = missed.filter(|node| !reached.0.contains_key(node));
         let fates = |node: u32| {
             let to = trace.messages.iter().filter(|message| {

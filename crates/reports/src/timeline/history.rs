@@ -17,9 +17,10 @@ type PlacedRow = (usize, TimelineRow);
 /// Merges the rows of a history into those of its trace.
 pub(super) fn merge(checked: &dyn AnyCheckedHistory, traced: Vec<TimelineRow>) -> Vec<TimelineRow> {
     let faults = checked
-        .faults()
+        .metadata()
+        .faults
         .iter()
-        .flat_map(|fault| of_fault(fault, checked.nodes()));
+        .flat_map(|fault| of_fault(fault, checked.metadata().nodes));
     let mut placed: Vec<PlacedRow> = faults.map(|row| (first_at(&traced, row.ns), row)).collect();
     if !checked.violations().is_empty() {
         placed.extend(steps(checked, &traced));
@@ -87,8 +88,12 @@ fn of_fault(fault: &FaultRecord, nodes: &[Name]) -> Vec<TimelineRow> {
 
 /// The steps of the leading violation. An operation has a row before its request, and one after its response.
 fn steps(checked: &dyn AnyCheckedHistory, traced: &[TimelineRow]) -> Vec<PlacedRow> {
-    let moments = checked.timeline(checked.lead()).moments;
-    let expected: BTreeMap<OpId, String> = checked.expected(checked.lead()).into_iter().collect();
+    let moments = checked.violation(checked.lead()).timeline().moments;
+    let expected: BTreeMap<OpId, String> = checked
+        .violation(checked.lead())
+        .expected()
+        .into_iter()
+        .collect();
     let number = |op| {
         moments
             .iter()
@@ -112,7 +117,7 @@ fn steps(checked: &dyn AnyCheckedHistory, traced: &[TimelineRow]) -> Vec<PlacedR
         match moment.what {
             MomentKind::Operation(op) => {
                 let operation = checked.operation(op);
-                let client = checked.clients()[operation.client as usize].as_str();
+                let client = checked.metadata().clients[operation.client as usize].as_str();
                 let [request, response] = checked.exchange(op, &number);
                 previous = operation.invoked;
                 placed.push(beside_message(
@@ -132,7 +137,7 @@ fn steps(checked: &dyn AnyCheckedHistory, traced: &[TimelineRow]) -> Vec<PlacedR
                 placed.extend(end.map(|row| beside_message(traced, FROM, row)));
             }
             MomentKind::Fault(index) => {
-                let fault = &checked.faults()[index];
+                let fault = &checked.metadata().faults[index];
                 // A fault that began before the previous step shows at the next message that it hit.
                 let mut times = [fault.began]
                     .into_iter()

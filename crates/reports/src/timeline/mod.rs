@@ -101,7 +101,7 @@ impl fmt::Display for TimelineRow {
 pub(crate) fn rows(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<TimelineRow> {
     let rows = trace
         .lines()
-        .filter_map(|line| trace::row(line, checked.nodes()));
+        .filter_map(|line| trace::row(line, checked.metadata().nodes));
     history::merge(checked, rows.collect())
 }
 

@@ -52,7 +52,7 @@ fn first_thread_error(trace: &str) -> Option<String> {
 
 /// The last operations of a run that a failure has ended, with the faults among and after them.
 pub fn last_steps(checked: &dyn AnyCheckedHistory, most: usize, width: usize) -> String {
-    let mut text = match checked.operations() {
+    let mut text = match checked.metadata().operation_count {
         0 => "it failed before the first operation".to_owned(),
         all if all > most => format!(
             "it failed after {}, of which the last {most}:",

@@ -46,7 +46,7 @@ impl Demand {
     /// The first operation that was refused or not answered. With a custom dialect, a write may be refused if
     /// the key was written before.
     pub fn denied(&self, checked: &dyn AnyCheckedHistory) -> Option<Denied> {
-        let mut denied = OpId::all(checked.operations()).filter_map(|op| {
+        let mut denied = OpId::all(checked.metadata().operation_count).filter_map(|op| {
             let operation = checked.operation(op);
             let written = |key| {
                 let mut earlier = OpId::all(op.at()).map(|earlier| checked.operation(earlier));
@@ -67,7 +67,7 @@ impl Demand {
 
     /// The number of refused writes, and the number of all writes.
     pub fn refused(checked: &dyn AnyCheckedHistory) -> (usize, usize) {
-        let writes = OpId::all(checked.operations())
+        let writes = OpId::all(checked.metadata().operation_count)
             .map(|op| checked.operation(op))
             .filter(|op| op.is_write);
         let statuses: Vec<Status> = writes.map(|write| write.status).collect();

@@ -25,7 +25,7 @@ use std::{collections::BTreeSet, ops::Range};
 use compact_str::format_compact;
 use sibcheck_checkers::{
     Object,
-    history::{self, Action, Header, History, OpId, Operation, Party, Status},
+    history::{self, Action, Actions as _, Header, History, OpId, Operation, Party, Status},
 };
 use sibcheck_stores::{Change, Load};
 

@@ -4,10 +4,7 @@
 //! settle. These operations are no part of the history, and stay in the trace only if they did not succeed. So a run that
 //! recovers is recorded exactly as it is without this step.
 
-use sibcheck_checkers::{
-    Object as _,
-    history::{FaultKind, Status},
-};
+use sibcheck_checkers::history::{Actions as _, FaultKind, Status};
 use sibcheck_stores::Key;
 
 use super::{Alarm, Run, RunStage, Runner, Work, index};

@@ -77,7 +77,10 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
             runner::drive_store::<Siblings, Dynamo<TaggedValue>>(play.store().into(), &read, false);
         let recorded = &run.history.operations[..play.operations().len()];
         assert_eq!(recorded, play.operations(), "{store}, seed {seed}");
-        assert_eq!(play.check().unwrap().history.outcome(), Outcome::Valid);
+        assert_eq!(
+            play.check().unwrap().history.verdict().outcome,
+            Outcome::Valid
+        );
     }
 }
 
@@ -139,5 +142,5 @@ fn what_happened_after_the_last_answer_is_part_of_the_plan() {
     play.pass(Nanos::from_millis(20)).unwrap();
     assert_eq!(play.plan().unwrap().operations(), 2);
     let run = play.check().unwrap();
-    assert_eq!(run.history.faults().len(), 1);
+    assert_eq!(run.history.metadata().faults.len(), 1);
 }

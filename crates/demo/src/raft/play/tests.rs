@@ -84,7 +84,11 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         let recorded = &run.history.operations[..play.operations().len()];
         assert_eq!(recorded, play.operations(), "{store}, seed {seed}");
         let checked = play.check().unwrap().history;
-        assert_eq!(checked.outcome(), Outcome::Valid, "{store}, seed {seed}");
+        assert_eq!(
+            checked.verdict().outcome,
+            Outcome::Valid,
+            "{store}, seed {seed}"
+        );
     }
 }
 

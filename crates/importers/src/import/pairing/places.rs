@@ -72,7 +72,7 @@ impl Places {
         op: OpId,
     ) -> Option<[FileLine; 2]> {
         let operation = checked.operation(op);
-        let client = checked.clients()[operation.client as usize].as_str();
+        let client = checked.metadata().clients[operation.client as usize].as_str();
         let is_same = |place: &&OperationPlace| {
             let [invoked, completed] = place.events.map(|event| self.events.time(event));
             let name = self.events.clients.name(place.client).as_str();

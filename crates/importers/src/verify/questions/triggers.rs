@@ -42,7 +42,7 @@ pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Alternatives> {
         && let [assumed, others @ ..] = &remark.values[..]
     {
         let others = others.iter().cloned().map(Flag::Initial);
-        let others = others.chain((checked.keys().len() > 1).then_some(Flag::Preloaded));
+        let others = others.chain((checked.metadata().keys.len() > 1).then_some(Flag::Preloaded));
         return others
             .map(|other| Alternatives::new(Flag::Initial(assumed.clone()), other))
             .collect();
@@ -256,7 +256,7 @@ pub(super) fn named_fields(reading: &Reading<'_>) -> Vec<Alternatives> {
     );
     let has_one_key = reading
         .checked()
-        .is_some_and(|checked| checked.keys().len() == 1);
+        .is_some_and(|checked| checked.metadata().keys.len() == 1);
 
     let mut all = Vec::new();
     // Only a lock can hide a violation by mixing up its keys.

@@ -267,14 +267,14 @@ impl workloads::Clients<Collections> for Clients {
         if !polled.last || status != Status::Ok {
             return None;
         }
-        if polled.call == Call::Dequeue && !polled.answered.is_null() {
+        if polled.call == Call::Dequeue && !polled.response.is_null() {
             // Final reads drain a queue.
             return Some(self.request(call, (Call::Dequeue, 0), &Json::Null, true));
         }
         if polled.call != Call::Poll {
             return None;
         }
-        let argument = polled.asked.to_json();
+        let argument = polled.request.to_json();
         let argument = || argument.as_object().into_iter().flatten();
         let next = |key: &str| {
             let next = self
