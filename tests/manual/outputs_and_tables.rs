@@ -137,7 +137,8 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
             .filter(|other| *other != claim);
         let implied = others.filter(|other| claim.implies(*other));
         let implied: Vec<_> = implied.map(|other| format!("`{other}`")).collect();
-        let (summary, implied) = (claim.summary(), implied.join(", "));
+        let summary = claim.summary();
+        let implied = implied.join(", ");
         writeln!(claims, "| `{claim}` | {summary} | {implied} |").unwrap();
     }
     compare(
@@ -151,10 +152,8 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
     for claim in registers::CLAIMS {
         let invariants = registers::history::Action::promised_invariants(claim.into()).iter();
         let invariants: Vec<_> = invariants.map(ToString::to_string).collect();
-        let (summary, invariants) = (
-            registers::history::Action::summary(claim),
-            invariants.join(", "),
-        );
+        let summary = registers::history::Action::summary(claim);
+        let invariants = invariants.join(", ");
         writeln!(claims, "| `{claim}` | {summary} | {invariants} |").unwrap();
     }
     let path = root().join("docs/models/registers.md");
@@ -164,7 +163,8 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
         "| `--store` | changes | what it does | breaks | source |\n| --- | --- | --- | --- | --- |\n".to_owned();
     for (store, breaks) in Store::all().filter_map(|store| Some((store, store.breaks()?))) {
         let family = store.base().family();
-        let (summary, source) = (store.summary(), store.bug().unwrap().source);
+        let summary = store.summary();
+        let source = store.bug().unwrap().source;
         writeln!(
             flaws,
             "| `{store}` | `{family}` | {summary} | {breaks} | {source} |"

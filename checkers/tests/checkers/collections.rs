@@ -496,8 +496,7 @@ fn reads(history: &CollectionHistory) -> impl Iterator<Item = &CollectionOperati
 }
 
 fn precedes(one: &CollectionOperation, other: &CollectionOperation) -> bool {
-    let end = one.completed.filter(|_| one.status == Status::Ok);
-    end.is_some_and(|end| end < other.invoked)
+    one.status == Status::Ok && one.completed.is_some_and(|end| end < other.invoked)
 }
 
 fn by(add: &CollectionOperation, read: &CollectionOperation) -> bool {

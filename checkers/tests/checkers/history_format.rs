@@ -56,7 +56,9 @@ fn what_is_written_reads_back() {
 fn example_with_faults() -> History {
     let mut history = example();
     let message = |at, from, to| AffectedMessage { at, from, to };
-    let (c2, n1, n2) = (Party::Client(1), Party::Node(0), Party::Node(1));
+    let c2 = Party::Client(1);
+    let n1 = Party::Node(0);
+    let n2 = Party::Node(1);
     let fault = |kind, messages, first| FaultRecord {
         kind,
         began: 1,

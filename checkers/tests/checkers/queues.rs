@@ -29,7 +29,8 @@ fn random(seed: u64) -> CollectionHistory {
             Status::Fail,
         ][numbers.below(5) as usize];
         let puts = numbers.below(2) == 0;
-        let (element, finds) = (Json::from(1 + numbers.below(3)), numbers.below(2) == 0);
+        let element = Json::from(1 + numbers.below(3));
+        let finds = numbers.below(2) == 0;
         let answered = !puts && finds && status == Status::Ok;
         operations.push(CollectionOperation {
             client,

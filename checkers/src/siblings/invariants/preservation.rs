@@ -71,7 +71,8 @@ impl Missing {
         read: OpId,
         ignored: Option<OpId>,
     ) -> SiblingFinding {
-        let (write, seen_by) = (view.writes[self.write].id, self.seen_by);
+        let write = view.writes[self.write].id;
+        let seen_by = self.seen_by;
         match self.beside {
             Some(beside) => SiblingFinding::SiblingDropped {
                 read,

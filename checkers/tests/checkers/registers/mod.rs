@@ -92,7 +92,8 @@ fn shapes() -> Vec<generate::Shape> {
 #[test]
 fn a_search_that_grows_too_wide_is_given_up() {
     let mut names = Interner::default();
-    let (initial, unread) = (names.value(&Json::Null), names.value(&json!("unread")));
+    let initial = names.value(&Json::Null);
+    let unread = names.value(&json!("unread"));
     let mut operations = Vec::new();
     let mut push = |names: &mut Interner, action, invoked: u64, completed| {
         operations.push(RegisterOperation {
@@ -199,7 +200,8 @@ fn histories_that_contradict_themselves_are_refused() {
 
 #[test]
 fn unknown_outcomes_do_not_make_a_search_wide() {
-    let (mut violated, mut most) = (0, 0);
+    let mut violated = 0;
+    let mut most = 0;
     for seed in 0..search::quick_or_full(2, 6) {
         let mut dice = Dice::new(seed);
         let shape = generate::Shape {

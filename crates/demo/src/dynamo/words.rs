@@ -141,7 +141,8 @@ fn entry(name: &Name, counter: u64) -> String {
 
 /// The owners of a key, and the quorums.
 pub(super) fn owners(play: &Play, key: &str) -> String {
-    let (owners, quorums) = (play.owners(key), play.quorums());
+    let owners = play.owners(key);
+    let quorums = play.quorums();
     if owners.is_empty() {
         return format!(
             "all nodes are down, so none can tell who owns {}",

@@ -221,7 +221,8 @@ fn plant(history: &mut RegisterHistory, shape: &Shape) {
     let half = history.operations.len() / 2;
     for op in 0..history.operations.len() {
         let operation = &mut history.operations[op];
-        let (key, invoked) = (operation.key as usize, operation.invoked);
+        let key = operation.key as usize;
+        let invoked = operation.invoked;
         match (&mut operation.action, operation.status) {
             (Action::Write(written), Status::Ok) => {
                 let Some(completed) = operation.completed else {

@@ -321,7 +321,9 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     plan.clients = (0..if has_followers { plan.nodes } else { 1 })
         .map(writes_at)
         .collect();
-    if let Some(recovery) = shape.recovery.filter(|_| plan.time == Time::Virtual) {
+    if plan.time == Time::Virtual
+        && let Some(recovery) = shape.recovery
+    {
         // A refused request is retried after half the timeout, and heartbeats make that wait expensive.
         plan.timeout_ns = recovery;
     }

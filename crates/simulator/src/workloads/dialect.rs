@@ -146,9 +146,9 @@ impl Dialect {
     /// The dialect of transactions with these options.
     pub fn of_transactions(mut options: TransactionOptions) -> Self {
         let usual = TransactionOptions::of(options.messages);
-        options.isolation = options
-            .isolation
-            .filter(|_| options.level() != usual.level());
+        if options.level() == usual.level() {
+            options.isolation = None;
+        }
         match options.messages {
             _ if options != usual => Self::Custom(Arc::new(transactions(options))),
             Messages::Execute => Self::Collections(Model::Transactions),

@@ -50,10 +50,8 @@ fn early_observations(operations: &[RegisterOperation]) -> Vec<(&RegisterOperati
 
 /// The early observations that ended before any write of their value began, even one that failed.
 fn unwritten(operations: &[RegisterOperation]) -> Vec<(&RegisterOperation, ValueId)> {
-    let (mut early, place) = (
-        early_observations(operations),
-        |operation: &RegisterOperation, value| (operation.key, value),
-    );
+    let mut early = early_observations(operations);
+    let place = |operation: &RegisterOperation, value| (operation.key, value);
     let mut first_writes: BTreeMap<_, _> = early
         .iter()
         .map(|(operation, found)| (place(operation, *found), Time::MAX))
@@ -85,7 +83,11 @@ pub(crate) fn infer(operations: &[RegisterOperation], names: &Interner) -> Optio
         ["null", "0", "0.0", "\"0\"", "\"\"", "[]", "{}"]
             .contains(&&*names.named(*value).to_string())
     });
-    found.pop_first().filter(|_| found.is_empty())
+    if found.len() == 1 {
+        found.pop_first()
+    } else {
+        None
+    }
 }
 
 /// Other values that the registers may have held at first. There are none if one was found empty.

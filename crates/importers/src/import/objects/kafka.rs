@@ -244,8 +244,9 @@ impl Consumers {
                 operations[*poll].action.last = is_complete || operations[*poll].invoked > settled;
             }
             let empty = consumer.empty.last_chunk::<EMPTY_POLLS>();
-            if let Some([first, .., last]) =
-                empty.filter(|_| self.unrecorded == 0 && !consumer.next.is_empty())
+            if self.unrecorded == 0
+                && !consumer.next.is_empty()
+                && let Some([first, .., last]) = empty
                 && operations[*first].invoked > settled
                 && (consumer.from_start || consumer.began > settled)
             {

@@ -113,9 +113,12 @@ pub(crate) fn interpret(
         None => initial::infer(&built.operations, &built.names).unwrap_or(null),
     };
     // Another initial value may be how reads show an absent key.
-    for at in built.missed_deletes.iter().filter(|_| initial == null) {
-        let delete = &mut built.operations[*at];
-        (delete.action, delete.status) = (Action::Read(Some(null)), Status::Ok);
+    if initial == null {
+        for at in &built.missed_deletes {
+            let delete = &mut built.operations[*at];
+            delete.action = Action::Read(Some(null));
+            delete.status = Status::Ok;
+        }
     }
     if initial == null && !built.missed_deletes.is_empty() {
         let count = built.missed_deletes.len();
@@ -147,7 +150,9 @@ pub(crate) fn interpret(
 impl Registers {
     /// The notes on reads of null, on compare-and-sets that did not swap, and on the initial value.
     fn notes(&self, nulls: u64, initial: ValueId) -> Vec<Remark> {
-        let (failed, refused, found) = (self.failed_swaps, self.refused_swaps, self.found);
+        let failed = self.failed_swaps;
+        let refused = self.refused_swaps;
+        let found = self.found;
         let mut notes = Vec::new();
         if nulls > 0 {
             let text = format!(
@@ -404,7 +409,10 @@ impl Registers {
     /// What is wrong if reads return several values or objects, and only single values were written: then this is
     /// the history of something else.
     fn other_object(&self) -> Option<LineError> {
-        let (line, found) = self.composite.filter(|_| !self.wrote_composite)?;
+        if self.wrote_composite {
+            return None;
+        }
+        let (line, found) = self.composite?;
         Some(LineError {
             line,
             problem: format!(

@@ -409,9 +409,12 @@ fn expand_transactions(plan: &mut Plan) {
             Some(at) => plan.values.get(*at as usize),
             None => Some(&Json::Null),
         };
-        let Some(value) = value.filter(|_| own < keys) else {
+        let Some(value) = value else {
             continue;
         };
+        if own >= keys {
+            continue;
+        }
         let other = second_key(&mut plan.keys, keys, own);
         if let (Ok(own), Ok(other)) = (own.try_into(), other.try_into())
             && let Some(operations) = fixed_shape(act.call, value, own, other)

@@ -378,10 +378,8 @@ impl Clients {
         last: bool,
     ) -> Invocation<Collections> {
         let operations = steps.iter().filter_map(|(verb, key)| {
-            let (name, written) = (
-                self.keys.get(usize::from(key))?.as_str(),
-                &mut self.written[usize::from(key)],
-            );
+            let name = self.keys.get(usize::from(key))?.as_str();
+            let written = &mut self.written[usize::from(key)];
             *written += u64::from(matches!(verb, Verb::Write | Verb::Append));
             let mut operation = match verb {
                 Verb::Read => json!({"op": "get", "key": name}),

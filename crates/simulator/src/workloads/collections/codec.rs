@@ -43,9 +43,10 @@ impl<'p> workloads::Codec<'p, Collections> for Codec {
     }
 
     fn kind(&self, sent: &CallPayload) -> &str {
-        let kind = sent.argument["type"]
-            .as_str()
-            .filter(|_| self.is_whole_body(sent));
+        let kind = match sent.argument["type"].as_str() {
+            Some(kind) if self.is_whole_body(sent) => Some(kind),
+            _ => None,
+        };
         let known = kind.and_then(|kind| {
             store_tasks::TYPES
                 .into_iter()
