@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use sibcheck_campaign::{CheckedRun, check_run};
 use sibcheck_checkers::{display, history};
 use sibcheck_simulator::{
-    nodes::{InProcess, Nodes, Serves, node_name},
+    nodes::{InProcess, Serves, node_name},
     plans::{Act, Plan, Step},
     runner::{Recorded, drive, drive_until},
     simulation::{Fault, FaultKind, Latency, Nanos, NetworkPlan, PartitionShape},

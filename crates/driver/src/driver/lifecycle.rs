@@ -414,7 +414,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Sets a crash point: the node dies in this way just before its n-th file operation; `None` clears it. Returns
     /// false where this is not supported.
-    pub(super) fn set_crash_point(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
+    pub(super) fn arm_crash_point(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
         let member = &mut self.members[node as usize];
         let nth = at.map(|(nth, _)| nth);
         if let Some((_, death)) = at {

@@ -5,6 +5,7 @@
 //!
 //! A run has a `TimeMode` and a `Transport`. `ARCHITECTURE.md` has the table of the modes that they make.
 
+mod advance;
 mod bursts;
 mod clients;
 mod conversation;
@@ -22,6 +23,7 @@ mod machine;
 mod member;
 mod message_class;
 mod names;
+mod nodes;
 mod operator;
 mod parse;
 mod probe_deaths;
@@ -69,18 +71,16 @@ use std::{
 };
 
 use compact_str::CompactString;
-use sibcheck_base::{random::stable_hash, time::nanos};
+
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
-    facts::{Counts, Fact},
-    nodes::{FaultEvent, FaultRequest, Grace, Nodes, Output, Usage},
+    nodes::Usage,
     plans::{Plan, Time},
     runner::Shortfall,
-    simulation::{Address, Death, FaultRules, Nanos, Packets, Transition},
-    workloads::{Codec, Request, Schema as _, Topology, Workload},
+    simulation::{FaultRules, Nanos},
+    workloads::{Codec, Topology, Workload},
 };
-use sibcheck_stores::Change;
 
 use crate::services::Services;
 
@@ -147,7 +147,7 @@ pub struct External<'p, W: Workload> {
     pub(crate) usage: Usage,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
-    /// See [`Nodes::quiet_period`].
+    /// See [`sibcheck_simulator::nodes::Capabilities::quiet_period`].
     pub(crate) quiet_period: Option<Nanos>,
     /// When the run began in real time, and whether the time limit expired in real time first.
     began: Instant,
@@ -160,7 +160,7 @@ pub struct External<'p, W: Workload> {
     pub(crate) file_operations: FileOperations,
     /// The number of processes that were started.
     pub(crate) starts: u64,
-    /// The nodes that crashed at a file operation since the last [`Nodes::take_fallen`], each with the number of its
+    /// The nodes that crashed at a file operation since the runner last took them, each with the number of its
     /// files that were rolled back.
     crashed: Vec<(u32, Option<u64>)>,
     /// Whether nodes receive all messages of one time before they are allowed to become idle.
@@ -302,270 +302,5 @@ impl<'p, W: Workload> External<'p, W> {
             failure = failure.with_log(&process.stderr_excerpt());
         }
         self.failure.get_or_insert(failure);
-    }
-}
-
-impl<W: Workload> Nodes<W> for External<'_, W> {
-    type Message = Packet;
-
-    fn start(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        self.end_shutdown(node);
-        // Starting the first node starts all of them.
-        let first = std::mem::replace(&mut self.unstarted, 0);
-        let nodes = if first > 0 { 0..first } else { node..node + 1 };
-        if self.members[node as usize].process.is_none()
-            && self.failure.is_none()
-            && let Err(error) = self.launch(&nodes, first == 0)
-            && !self.reap_crashed(node)
-            && !(failures::is_exit(&error) && self.excuse_by_disk_fault(node))
-        {
-            self.fail_process(&error);
-        }
-        out.append(&mut self.members[node as usize].outbox);
-    }
-
-    fn request(&mut self, request: Request<W>) -> Packet {
-        self.stop_if_too_slow();
-        self.encode_request(&request)
-    }
-
-    fn request_id(&self, message: &Packet) -> Option<u32> {
-        match &message.wire {
-            Wire::Request { request, .. } => Some(*request),
-            Wire::Line(_) | Wire::Service { .. } | Wire::Answer { .. } => None,
-        }
-    }
-
-    fn reply(&mut self, client: u32, message: Packet) -> Option<(u32, W::Reply)> {
-        self.decode_response(client, message)
-    }
-
-    fn deliver(
-        &mut self,
-        node: u32,
-        _from: Address,
-        message: Packet,
-        out: &mut Vec<Output<Packet>>,
-    ) {
-        self.deliver_packet(node, message, out);
-    }
-
-    fn are_busy(&self) -> bool {
-        self.members.iter().any(|member| member.needs_settling)
-    }
-
-    fn rest(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        self.end_burst(node, out);
-    }
-
-    fn timer(&mut self, _: u32, _: u32, _: &mut Vec<Output<Packet>>) {}
-
-    fn die(&mut self, node: u32, death: Death) -> Option<u64> {
-        self.kill(node, death)
-    }
-
-    fn back_up(&mut self, node: u32) {
-        self.back_up_disk(node);
-    }
-
-    fn doom(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
-        self.set_crash_point(node, at)
-    }
-
-    fn take_fallen(&mut self) -> Vec<(u32, Option<u64>)> {
-        std::mem::take(&mut self.crashed)
-    }
-
-    fn stop(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        self.shut_down(node, out);
-    }
-
-    fn pause(&mut self, node: u32) {
-        self.members[node as usize].paused = true;
-        self.set_paused(node, true);
-    }
-
-    fn resume(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        self.end_pause(node, out);
-    }
-
-    fn message_class(&self, message: &Packet) -> u64 {
-        message
-            .relayed
-            .as_ref()
-            .map_or_else(|| message.wire.class(), |relayed| stable_hash(relayed.kind))
-    }
-
-    fn shown(&self, message: &Packet) -> String {
-        message.to_json(&self.names)
-    }
-
-    fn place_annotations(&mut self, position: usize, now: Nanos) {
-        self.recorder.place(position, now, self.time.is_real());
-    }
-
-    fn wall_time(&self) -> Option<Nanos> {
-        let began = self.time.began()?;
-        Some(Nanos(nanos(now().duration_since(began))))
-    }
-
-    fn time_limit(&self) -> Option<Nanos> {
-        self.storm.clients_stopped().or(self.time_limit)
-    }
-
-    fn begin(&mut self) {
-        self.recorder.begin(Nanos(nanos(self.time.now())));
-        self.time.begin();
-    }
-
-    fn change_clock(&mut self, node: u32, jump_ns: i64, drift_ppm: i32) {
-        if let Some(time) = self.time.simulated_mut() {
-            let clock = time.change_clock(node, jump_ns, drift_ppm);
-            self.push_time(node);
-            if let Some(process) = &mut self.members[node as usize].process {
-                process.set_clock(clock);
-            }
-        }
-    }
-
-    fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Packet>>) {
-        if let Some(membership) = self.schema.members() {
-            self.send_as_operator(node, membership.body(change), out);
-        }
-    }
-
-    fn apply_fault(&mut self, node: u32, request: FaultRequest<'_>, out: &mut Vec<Output<Packet>>) {
-        self.handle_fault(node, request, out);
-    }
-
-    fn end_plan(&mut self) {
-        self.file_operations.end_plan();
-    }
-
-    fn take_fault_events(&mut self) -> Vec<FaultEvent> {
-        std::mem::take(&mut self.internal.events)
-    }
-
-    fn clock_was_used(&mut self, node: u32) -> bool {
-        let process = self.members[node as usize].process.as_mut();
-        process.is_some_and(Process::clock_was_used)
-    }
-
-    fn set_time(&mut self, now: Nanos) {
-        self.storm.set_time(now);
-        self.file_operations.on_event(now);
-        if let Some(time) = self.time.simulated_mut() {
-            time.set(now);
-        }
-    }
-
-    fn time(&self) -> Option<Nanos> {
-        self.time.simulated().map(VirtualTime::get)
-    }
-
-    fn due(&self) -> Option<(Nanos, u32)> {
-        let time = self.time.simulated()?;
-        let (at, node) = self.next_due((0..).take(self.members.len()))?;
-        Some((time.since_begin(at), node))
-    }
-
-    fn fire(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        if !self.fire_relay(node, out) {
-            self.fire_timer(node, out);
-        }
-    }
-
-    fn listen(&mut self, up_to: Nanos) -> Vec<(u32, Output<Packet>)> {
-        self.wait_for_any_output(up_to)
-    }
-
-    fn take_packets(&mut self, is_urgent: bool) -> Vec<Packets> {
-        self.count_packets(is_urgent)
-    }
-
-    fn cut_links(&mut self, is_cut: &dyn Fn(u32, u32) -> bool) {
-        self.update_routes(is_cut);
-    }
-
-    fn name(&self, node: u32) -> Actor {
-        self.names[node as usize].clone()
-    }
-
-    fn behaviour(&self) -> W::Behaviour {
-        self.codec.behaviour()
-    }
-
-    fn facts(&self) -> Counts<Fact> {
-        let mut facts = self.services.facts();
-        facts.note(Fact::Throttled, self.storm.clients_stopped().is_some());
-        facts.note(Fact::Slow, self.timed_out);
-        facts.note(
-            Fact::Preempted,
-            self.preempts_threads && self.have_threads(),
-        );
-        facts
-    }
-
-    fn quiet_period(&self) -> Option<Nanos> {
-        self.quiet_period
-    }
-
-    fn used_services(&self) -> bool {
-        self.services.requests() > 0
-    }
-
-    fn have_own_network(&self) -> bool {
-        self.transport.is_routed()
-    }
-
-    fn have_relayed_sockets(&self) -> bool {
-        self.transport.is_relayed()
-    }
-
-    fn fault_rules(&self) -> FaultRules {
-        self.fault_rules
-    }
-
-    fn transition(&self, node: u32) -> Option<Transition> {
-        self.members[node as usize].transition()
-    }
-
-    fn extend_start(&mut self, node: u32, from: Nanos) {
-        self.postpone_init_timeout(node, from);
-    }
-
-    fn on_loss(&mut self, message: &Packet) {
-        if let (Some(sockets), Some(relayed)) = (self.transport.relayed_mut(), &message.relayed) {
-            sockets.relay.on_loss(relayed);
-        }
-    }
-
-    fn set_instant_work(
-        &mut self,
-        node: u32,
-        is_instant: bool,
-        out: &mut Vec<Output<Packet>>,
-    ) -> bool {
-        self.switch_work(node, is_instant, out)
-    }
-
-    fn usage(&self) -> Option<Usage> {
-        Some(self.usage)
-    }
-
-    fn failed(&self) -> bool {
-        self.failure.is_some() || self.recorder.has_violation()
-    }
-
-    fn live_in_real_time(&self) -> bool {
-        true
-    }
-
-    fn await_answer(&mut self, request: u32) -> Vec<(u32, Output<Packet>)> {
-        self.wait_for_response(request)
-    }
-
-    fn await_timers(&mut self, changed: bool) -> Option<Grace<Packet>> {
-        self.wait_for_gossip(changed)
     }
 }

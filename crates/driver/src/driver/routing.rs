@@ -7,6 +7,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::Outside;
 use sibcheck_process::StdoutLine;
 use sibcheck_simulator::{
+    nodes::Output,
     protocol::ErrorCode,
     simulation::Address,
     workloads::{AnySchema, Codec as _, Dialect, Schema as _, Workload},
@@ -16,8 +17,7 @@ use super::failures;
 use crate::{big_integers, services::Services};
 
 use super::{
-    Deviation, External, FailureKind, INITIATOR, Output, Packet, STDOUT_IS_FOR_MESSAGES, Wire,
-    deviations,
+    Deviation, External, FailureKind, INITIATOR, Packet, STDOUT_IS_FOR_MESSAGES, Wire, deviations,
     failures::BadLine,
     framing::{Frame, MalformedText},
     operator::OPERATOR,

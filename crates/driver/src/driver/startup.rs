@@ -80,7 +80,7 @@ impl<W: Workload> External<'_, W> {
             self.members[node as usize].needs_settling = !self.time.is_real();
             self.with_outbox(node, |this, out| {
                 if this.failure.is_none() {
-                    this.rest(node, out);
+                    this.end_burst(node, out);
                 }
                 this.send_greeting(node, out);
             });
@@ -128,7 +128,7 @@ impl<W: Workload> External<'_, W> {
             hears_peers,
             held: Vec::new(),
         });
-        self.with_outbox(node, |this, out| this.rest(node, out));
+        self.with_outbox(node, |this, out| this.end_burst(node, out));
         if self.time.simulated().is_some() && self.members[node as usize].paused {
             self.set_paused(node, true);
         }
@@ -199,7 +199,7 @@ impl<W: Workload> External<'_, W> {
         let mut relays = 0;
         loop {
             for node in nodes.clone() {
-                self.with_outbox(node, |this, out| this.rest(node, out));
+                self.with_outbox(node, |this, out| this.end_burst(node, out));
             }
             let mut pending = nodes.clone().filter(|node| {
                 let member = &self.members[*node as usize];
@@ -289,7 +289,7 @@ impl<W: Workload> External<'_, W> {
         if let Some(time) = self.time.simulated_mut() {
             time.now = time.now.max(at);
         }
-        self.with_outbox(node, |this, out| this.fire(node, out));
+        self.with_outbox(node, |this, out| this.wake_up(node, out));
         true
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sibcheck_campaign::add_counts;
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
-    nodes::Nodes as _,
+    nodes::Processes as _,
     plans::{Plan, Time},
     runner::{Behaviours, Run},
     workloads::Workload,

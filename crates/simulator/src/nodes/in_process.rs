@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    Amount, Change, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, apply_effects,
+    Amount, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, apply_effects,
 };
 
 use crate::{
@@ -16,7 +16,10 @@ use crate::{
     workloads::{Request, Workload},
 };
 
-use super::{Nodes, Output, Serves, StateChange, state_log::StateLog};
+use super::{
+    Capabilities, NodeFault, NodeStatistics, Nodes, Output, PeerNetwork, Serves, StateChange,
+    TraceFormat, Usage, state_log::StateLog,
+};
 
 /// A message between clients and in-process nodes.
 #[derive(Clone, Debug)]
@@ -205,10 +208,53 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
         let disk = &mut nodes[node as usize].disk;
         let Ok(()) = apply_effects::<N, _>(&mut self.effects, disk, &mut emit);
     }
+
+    /// How often each mechanism of the nodes was used, by name.
+    pub fn situations(&self) -> Vec<(&'static str, u64)> {
+        let mut all = self.past_situations.clone();
+        for node in &self.nodes {
+            add_counts(&mut all, node.store.situations());
+        }
+        all
+    }
+
+    /// Measures of the nodes' work, by name.
+    fn load(&self) -> Load {
+        let mut all = self.past_load.clone();
+        for node in &self.nodes {
+            all.add(&node.store.load());
+        }
+        if let Some(bytes) = self.bytes {
+            all.add(&Load::of(vec![(MESSAGE_BYTES, Amount::Sum(bytes))]));
+        }
+        all
+    }
 }
 
 impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     type Message = PacketOf<W, N>;
+
+    fn capabilities(&self) -> Capabilities<W::Behaviour> {
+        let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
+        Capabilities {
+            client_behaviour: if self.clients_retry {
+                N::behaviour_with_retries(nodes)
+            } else {
+                N::behaviour(nodes)
+            },
+            fault_rules: FaultRules {
+                checks_recovery: self.checks_recovery,
+                ..FaultRules::default()
+            },
+            network: PeerNetwork::Simulated,
+            in_real_time: false,
+            quiet_period: None,
+        }
+    }
+
+    fn name(&self, node: u32) -> Actor {
+        node_name(node)
+    }
 
     fn start(&mut self, node: u32, out: &mut Vec<Output<Self::Message>>) {
         let HostedNode {
@@ -222,6 +268,10 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         store.mark_start(*starts);
         let Ok(()) = Storage::recover(disk, &mut |recovered| store.start(recovered, effects));
         self.apply_effects(node, out);
+    }
+
+    fn set_time(&mut self, now: Nanos) {
+        self.now = now;
     }
 
     fn request(&mut self, request: Request<W>) -> Self::Message {
@@ -289,37 +339,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         self.apply_effects(node, out);
     }
 
-    fn set_time(&mut self, now: Nanos) {
-        self.now = now;
-    }
-
-    fn change_clock(&mut self, node: u32, jump_ns: i64, drift_ppm: i32) {
-        let clock = &mut self.nodes[node as usize].clock;
-        clock.change(self.now.0, jump_ns, drift_ppm);
-    }
-
-    fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Self::Message>>) {
-        let store = &mut self.nodes[node as usize].store;
-        store.change_members(change, &mut self.effects);
-        self.apply_effects(node, out);
-    }
-
-    fn remove_member(&mut self, by: u32, node: u32, out: &mut Vec<Output<Self::Message>>) {
-        let store = &mut self.nodes[by as usize].store;
-        store.remove_member(node, &mut self.effects);
-        self.apply_effects(by, out);
-    }
-
-    fn clock_was_used(&mut self, node: u32) -> bool {
-        std::mem::take(&mut self.nodes[node as usize].clock_used)
-    }
-
-    fn back_up(&mut self, node: u32) {
-        let HostedNode { disk, backup, .. } = &mut self.nodes[node as usize];
-        *backup = (disk.durable_copy(), disk.changes());
-    }
-
-    fn die(&mut self, node: u32, death: Death) -> Option<u64> {
+    fn crash(&mut self, node: u32, death: Death) -> Option<u64> {
         let setting = &mut self.settings[node as usize];
         let node = &mut self.nodes[node as usize];
         if death == Death::DiskLoss {
@@ -344,51 +364,59 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         (death != Death::DiskLoss).then_some(lost + rolled_back)
     }
 
-    fn stop(&mut self, node: u32, _: &mut Vec<Output<Self::Message>>) {
-        self.nodes[node as usize].disk.sync();
-        self.die(node, Death::Kill);
-    }
-
-    fn behaviour(&self) -> W::Behaviour {
-        let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
-        if self.clients_retry {
-            N::behaviour_with_retries(nodes)
-        } else {
-            N::behaviour(nodes)
+    fn apply_fault(&mut self, node: u32, fault: NodeFault, out: &mut Vec<Output<Self::Message>>) {
+        let hosted = &mut self.nodes[node as usize];
+        match fault {
+            NodeFault::Stop => {
+                hosted.disk.sync();
+                self.crash(node, Death::Kill);
+            }
+            // The simulation holds back messages and timers, and these nodes do nothing on their own.
+            NodeFault::Pause | NodeFault::Resume => {}
+            NodeFault::BackUp => {
+                hosted.backup = (hosted.disk.durable_copy(), hosted.disk.changes())
+            }
+            NodeFault::ChangeClock { jump_ns, drift_ppm } => {
+                hosted.clock.change(self.now.0, jump_ns, drift_ppm);
+            }
+            NodeFault::ChangeMembers(change) => {
+                hosted.store.change_members(change, &mut self.effects);
+                self.apply_effects(node, out);
+            }
+            NodeFault::RemoveMember(other) => {
+                hosted.store.remove_member(other, &mut self.effects);
+                self.apply_effects(node, out);
+            }
         }
     }
 
-    fn situations(&self) -> Vec<(&'static str, u64)> {
-        let mut all = self.past_situations.clone();
-        for node in &self.nodes {
-            add_counts(&mut all, node.store.situations());
-        }
-        all
+    fn clock_was_used(&mut self, node: u32) -> bool {
+        std::mem::take(&mut self.nodes[node as usize].clock_used)
     }
 
-    fn load(&self) -> Load {
-        let mut all = self.past_load.clone();
-        for node in &self.nodes {
-            all.add(&node.store.load());
-        }
-        if let Some(bytes) = self.bytes {
-            all.add(&Load::of(vec![(MESSAGE_BYTES, Amount::Sum(bytes))]));
-        }
-        all
-    }
-
-    fn fault_rules(&self) -> FaultRules {
-        FaultRules {
-            checks_recovery: self.checks_recovery,
-            ..FaultRules::default()
+    #[inline]
+    fn usage(&self) -> Usage {
+        Usage {
+            bytes: self.bytes.unwrap_or(0),
+            ..Usage::default()
         }
     }
 
-    fn bytes_sent(&self) -> u64 {
-        self.bytes.unwrap_or(0)
+    fn statistics(&self) -> NodeStatistics {
+        NodeStatistics {
+            situations: self.situations(),
+            load: self.load(),
+            ..NodeStatistics::default()
+        }
+    }
+}
+
+impl<W: Workload, N: Serves<W>> TraceFormat<PacketOf<W, N>> for InProcess<W, N> {
+    fn message_json(&self, message: &PacketOf<W, N>) -> String {
+        Json::from(format!("{message:?}")).to_string()
     }
 
-    fn message_type(&self, message: &Self::Message) -> Option<&'static str> {
+    fn message_type(&self, message: &PacketOf<W, N>) -> Option<&'static str> {
         match message {
             Packet::Peer(message) => N::message_type(message),
             Packet::Request(_) | Packet::Answer { .. } => None,
@@ -397,9 +425,5 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
 
     fn state_changes(&self) -> &[StateChange] {
         self.states.as_ref().map_or(&[], |states| &states.changes)
-    }
-
-    fn shown(&self, message: &Self::Message) -> String {
-        Json::from(format!("{message:?}")).to_string()
     }
 }

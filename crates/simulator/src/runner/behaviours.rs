@@ -7,9 +7,8 @@ use sibcheck_base::random::mixed;
 
 use super::Trace;
 use crate::{
-    nodes::Nodes,
+    nodes::TraceFormat,
     simulation::{Address, Fate, TraceEntry, TraceEvent},
-    workloads::Workload,
 };
 
 /// The distinct behaviours of a run, in the order in which they first occurred.
@@ -51,11 +50,7 @@ impl Behaviours {
 
 impl<M: Clone> Trace<M> {
     /// The behaviours in the trace. O(events).
-    pub fn behaviours<W: Workload>(
-        &self,
-        cluster_size: u32,
-        nodes: &impl Nodes<W, Message = M>,
-    ) -> Behaviours {
+    pub fn behaviours(&self, cluster_size: u32, nodes: &impl TraceFormat<M>) -> Behaviours {
         let mut behaviours = Behaviours::default();
         let mut recent = vec![0; cluster_size as usize];
         for TraceEntry { what, .. } in &self.0 {

@@ -22,10 +22,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// The part of the cost that is limited, in events. Bytes count too, since a faulty store may send ever larger
     /// messages, and then few events could take hours.
     pub(super) fn cost(&self) -> u64 {
-        let bytes = match self.nodes.usage() {
-            Some(usage) => usage.bytes.saturating_sub(usage.free_bytes),
-            None => self.nodes.bytes_sent(),
-        };
+        let usage = self.nodes.usage();
+        let bytes = usage.bytes.saturating_sub(usage.free_bytes);
         self.simulation
             .events()
             .saturating_add(bytes / BYTES_PER_EVENT)
@@ -33,13 +31,10 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Checks the history if that is due, and returns whether the run should end.
     pub(super) fn fails_periodic_check(&mut self) -> bool {
-        let Some(usage) = self
-            .nodes
-            .usage()
-            .filter(|_| self.stage != RunStage::Recovery)
-        else {
+        if self.nodes.processes().is_none() || self.stage == RunStage::Recovery {
             return false;
-        };
+        }
+        let usage = self.nodes.usage();
         let cost = self.simulation.events() + usage.timers + usage.bytes / BYTES_PER_EVENT;
         let first = if self.checks_early() {
             FIRST_EARLY_CHECK
@@ -61,11 +56,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Whether only the verdict is wanted, or the run is slow however few events it has.
     fn checks_early(&self) -> bool {
         self.plan.time == Time::Real
-            || self.nodes.have_relayed_sockets()
-            || self
-                .nodes
-                .usage()
-                .is_some_and(|usage| usage.needs_only_verdict)
+            || self.capabilities.has_relayed_sockets()
+            || self.nodes.usage().needs_only_verdict
     }
 
     /// Whether the history is violated whatever later reads return.

@@ -52,7 +52,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// When the faults of servers end, if they outlast the operations. If they ended with the last one, TCP would still deliver
     /// what that has sent.
     pub(super) fn end_of_server_faults(&mut self) -> Option<Nanos> {
-        if !self.nodes.have_relayed_sockets() || self.can_end_early() {
+        if !self.capabilities.has_relayed_sockets() || self.can_end_early() {
             return None;
         }
         let faults = self
@@ -88,7 +88,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         // In lockstep, simulated time does not fire timers. If the nodes have any, the period was no test of them.
         if self.quiet_period.is_some()
             && self.plan.time == Time::Lockstep
-            && let Some(grace) = self.nodes.await_timers(false)
+            && let Some(grace) = self.await_timers(false)
         {
             self.quiet_period = None;
             return self.settle_again(grace);
@@ -101,7 +101,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             active_span < self.simulation.now().since(self.last_output)
         } else {
             // Servers may be silent for minutes before their anti-entropy.
-            !self.nodes.have_relayed_sockets()
+            !self.capabilities.has_relayed_sockets()
                 && self.simulation.traffic().sent == self.sent_before_settling
         };
         self.first_final_read = self.history.operations.len();
@@ -133,7 +133,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     pub(super) fn overlap_silent_reads(&mut self) {
         if self.stage != RunStage::FinalReads
             || !self.round.is_silent
-            || !self.nodes.fault_rules().in_virtual_time
+            || !self.capabilities.fault_rules.in_virtual_time
             || std::mem::replace(&mut self.round.overlaps, true)
         {
             return;
@@ -174,7 +174,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.round.is_silent
             && self.round.overlaps
             && self.round.reads > 1
-            && !self.nodes.have_relayed_sockets()
+            && !self.capabilities.has_relayed_sockets()
             && self.simulation.now() >= self.healed + silence_timeout
     }
 
@@ -184,7 +184,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         if self.lacks_damaged_node() {
             return self.end_without_final_reads();
         }
-        if !self.nodes.live_in_real_time() || self.is_hung() {
+        if self.nodes.processes().is_none() || self.is_hung() {
             self.stage = RunStage::Done;
             return;
         }
@@ -198,7 +198,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             self.stage = RunStage::Done;
             return;
         }
-        let simulated = self.nodes.wall_time().is_none();
+        let simulated = !self.capabilities.in_real_time;
         let may_lag = simulated && self.plan.claim != Claim::Linearizable;
         if results.agree()
             && !(may_lag
@@ -209,7 +209,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             return;
         }
         // After a long run, waiting for convergence takes even longer.
-        let is_long = may_lag && self.nodes.time_limit().is_some();
+        let is_long = may_lag && self.time_limit().is_some();
         if self.can_end_early() || is_long && self.has_safety_violation() {
             return self.end_without_final_reads();
         }
@@ -225,7 +225,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             }),
             // Timers have had time to fire. More reads would only let a stale service catch up.
             Some(_) if may_lag && self.was_quiescent && self.plan.time == Time::Virtual => None,
-            Some(before) => self.nodes.await_timers(*before != results),
+            Some(before) => self.await_timers(*before != results),
         };
         self.previous_results = Some(results);
         match grace {
@@ -254,7 +254,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         (self.plan.time == Time::Virtual || self.quiet_period.is_some())
             && self.plan.claim != Claim::Linearizable
             && self.simulation.traffic().between == 0
-            && self.nodes.used_services()
+            && self.nodes_used_services()
     }
 
     /// The time that nodes get to converge beyond the plan's settling time. A node that retries with exponential

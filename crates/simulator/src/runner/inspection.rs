@@ -9,7 +9,7 @@ use sibcheck_checkers::history::{OpId, Status};
 
 use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
 use crate::{
-    nodes::{Nodes, Output},
+    nodes::{Nodes, Output, PeerNetwork},
     plans::{Step, Time},
     simulation::{Address, Nanos},
     workloads::{Channels, Clients, Inspection, ReplicaObserver, Workload},
@@ -72,7 +72,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     fn set_instant_work(&mut self, node: u32, is_instant: bool) {
         if self.simulation.is_running(node)
-            && self.nodes.set_instant_work(node, is_instant, &mut self.out)
+            && let Some(processes) = self.nodes.processes_mut()
+            && processes.set_instant_work(node, is_instant, &mut self.out)
         {
             self.flush(node);
             self.sync_with_nodes();
@@ -108,7 +109,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     fn read_directly(&mut self, inspector: usize, step: &Step, read: W::Act) -> Option<OpId> {
         if self.clients[inspector].pending.is_some()
             || !self.simulation.is_running(step.node)
-            || self.nodes.failed()
+            || self.nodes_have_failed()
         {
             return None;
         }
@@ -163,9 +164,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// How the nodes have shared their state.
     pub(super) fn channels(&self) -> Channels {
-        if self.nodes.have_own_network() {
+        if self.capabilities.network == PeerNetwork::OwnSockets {
             Channels::Unknown
-        } else if self.nodes.used_services() {
+        } else if self.nodes_used_services() {
             Channels::Services
         } else if self.plan.nodes == 1 || self.simulation.traffic().between > 0 {
             Channels::Messages

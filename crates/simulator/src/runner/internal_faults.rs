@@ -66,7 +66,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         match self.plan.faults[position].what {
             FaultKind::Action { node, ref name } if self.simulation.is_running(node) => {
                 self.internal.action = position;
-                self.apply_fault(node, FaultRequest::Act(name));
+                self.apply_internal_fault(node, FaultRequest::Act(name));
             }
             FaultKind::DiskError {
                 node,
@@ -78,7 +78,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 let outage = (error != DiskError::Stall).then_some(outage);
                 self.internal.error = position;
                 self.internal.armed = Some((outage, duration_ns.times(2)));
-                self.apply_fault(node, FaultRequest::Fail(error, nth, duration_ns));
+                self.apply_internal_fault(node, FaultRequest::Fail(error, nth, duration_ns));
             }
             FaultKind::Corruption {
                 node,
@@ -87,7 +87,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             } if self.begin_disk_fault(node) => {
                 self.internal.corruption = position;
                 self.internal.is_damaged = true;
-                self.apply_fault(node, FaultRequest::Corrupt(choice));
+                self.apply_internal_fault(node, FaultRequest::Corrupt(choice));
                 self.take_down(outage, Some(self.simulation.now() + DOWNTIME));
             }
             _ => {}
@@ -105,8 +105,10 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         is_allowed
     }
 
-    fn apply_fault(&mut self, node: u32, request: FaultRequest<'_>) {
-        self.nodes.apply_fault(node, request, &mut self.out);
+    fn apply_internal_fault(&mut self, node: u32, request: FaultRequest<'_>) {
+        if let Some(processes) = self.nodes.processes_mut() {
+            processes.apply_internal_fault(node, request, &mut self.out);
+        }
         self.flush(node);
     }
 
@@ -137,7 +139,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             return;
         }
         (self.internal.armed, self.internal.end_of_error) = (None, Nanos::ZERO);
-        self.apply_fault(self.internal.node, FaultRequest::Repair);
+        self.apply_internal_fault(self.internal.node, FaultRequest::Repair);
         self.restart_after_error();
         let is_corruption =
             |position: &usize| faults[*position].what.name() == FaultName::Corruption;
@@ -150,9 +152,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     }
 
     /// Follows what has come of them.
-    pub(super) fn handle_fault_events(&mut self) {
+    pub(super) fn handle_fault_events(&mut self, events: Vec<FaultEvent>) {
         let now = self.simulation.now();
-        for event in self.nodes.take_fault_events() {
+        for event in events {
             match event {
                 FaultEvent::Asked => self.simulation.note_strike(self.internal.action),
                 FaultEvent::Flipped => self.simulation.note_strike(self.internal.corruption),

@@ -12,6 +12,7 @@ mod cost;
 mod final_reads;
 mod inspection;
 mod internal_faults;
+mod processes;
 mod recovery;
 mod shortfall;
 mod trace;
@@ -35,11 +36,14 @@ use self::{
 };
 use crate::{
     facts::{Counts, Fact},
-    nodes::{InProcess, Next, Nodes, Output, Progress, Serves, StoreUnderTest},
+    nodes::{
+        Capabilities, InProcess, NodeFault, NodeStatistics, Nodes, Output, Serves, StoreUnderTest,
+        TraceFormat,
+    },
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
-        self, Address, Death, Fault, FaultEffects, FaultKind, FaultName, Nanos, Purpose, Random,
-        Simulation, SimulationEvent, Traffic, Transition,
+        self, Address, Death, Fault, FaultEffects, FaultKind, Nanos, Purpose, Random, Simulation,
+        SimulationEvent, Traffic,
     },
     workloads::{
         Act, Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, Request, RetryTarget,
@@ -156,7 +160,7 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
 }
 
 /// Like [`drive`], but also returns a trace of all messages: one JSON object per line.
-pub fn drive_traced<W: Workload, N: Nodes<W>>(
+pub fn drive_traced<W: Workload, N: Nodes<W> + TraceFormat<N::Message>>(
     plan: &Plan,
     nodes: &mut N,
 ) -> (Recorded<W::Object>, String) {
@@ -274,6 +278,7 @@ impl Alarm {
 struct Runner<'a, W: Workload, N: Nodes<W>> {
     plan: &'a Plan,
     nodes: &'a mut N,
+    capabilities: Capabilities<W::Behaviour>,
     simulation: Simulation<N::Message>,
     stage: RunStage,
     clients: Vec<Client<W>>,
@@ -308,7 +313,7 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     between_before_settling: Option<u64>,
     /// Whether no message was sent during that period.
     was_quiescent: bool,
-    /// See [`Nodes::quiet_period`].
+    /// [`Capabilities::quiet_period`], until the nodes turn out to have timers that it does not fire.
     quiet_period: Option<Nanos>,
     /// The time of the latest output of any node.
     last_output: Nanos,
@@ -344,7 +349,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             operations: capacity,
             clocks_agree: plan.time != Time::Lockstep,
         };
-        let client_state = W::Clients::new(setup, nodes.behaviour());
+        let capabilities = nodes.capabilities();
+        let client_state = W::Clients::new(setup, capabilities.client_behaviour);
         let mut header = Header {
             origin: plan.origin.clone(),
             claim: Some(plan.claim),
@@ -354,7 +360,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let names = (0..plan.nodes).map(|node| nodes.name(node)).collect();
         Self {
             plan,
-            quiet_period: nodes.quiet_period(),
+            capabilities,
+            quiet_period: capabilities.quiet_period,
             nodes,
             simulation: Simulation::new(plan.nodes, &plan.network, &plan.faults),
             stage: RunStage::Working,
@@ -401,7 +408,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Handles events until the last stage is done, or the run has to end.
     fn handle_events(&mut self) {
-        while self.stage != RunStage::Done && !self.nodes.failed() {
+        while self.stage != RunStage::Done && !self.nodes_have_failed() {
             if self.cost() >= self.max_events
                 || self.reached_stop_time()
                 || self.fails_periodic_check()
@@ -409,25 +416,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 return;
             }
             self.extend_starts();
-            let next = self.peek_next();
-            if let Some(progress) = self.nodes.go_on(next) {
-                let event_is_due = progress.event_is_due;
-                if let Some(op) = next.given_up.filter(|_| self.plan.time == Time::Lockstep) {
-                    self.extended_timeout = Some(OpId(op));
-                }
-                self.apply_progress(progress);
-                if !event_is_due {
-                    continue;
-                }
+            let next_time = self.simulation.next_time();
+            if self.advance_processes() {
+                continue;
             }
             let event = match self.until {
                 Some(until) => self.simulation.next_event_by(until),
-                None if self.nodes.wall_time().or(self.nodes.time()).is_some() => {
-                    match self.next_scheduled_event() {
-                        None if next.at.is_some() => continue,
-                        event => event,
-                    }
-                }
+                None if self.nodes_keep_time() => match self.next_scheduled_event() {
+                    None if next_time.is_some() => continue,
+                    event => event,
+                },
                 None => self.simulation.next_event(),
             };
             let Some(event) = event else {
@@ -439,34 +437,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
-    /// Takes what is scheduled next, but nothing later: nodes with timers of their own may have to act before that. The start
-    /// of a partition, for one, is no event for the runner, and neither is a lost message.
-    fn next_scheduled_event(&mut self) -> Option<SimulationEvent<N::Message>> {
-        let simulation = &mut self.simulation;
-        for node in 0..self.plan.nodes {
-            simulation.set_transition(node, self.nodes.transition(node));
-        }
-        for packets in self.nodes.take_packets(simulation.is_fault_next()) {
-            simulation.note_packets(packets);
-        }
-        let event = simulation.next_event_by(simulation.next_time()?);
-        self.nodes
-            .cut_links(&|from, to| simulation.is_cut(from, to));
-        event
-    }
-
-    /// Keeps the time of faults from counting against the nodes that are starting.
-    fn extend_starts(&mut self) {
-        for node in 0..self.plan.nodes {
-            if self.nodes.transition(node) == Some(Transition::Starting)
-                && self.simulation.has_active_faults()
-            {
-                let until = self.simulation.next_time().unwrap_or_default();
-                self.nodes.extend_start(node, until);
-            }
-        }
-    }
-
     /// Whether the run has reached its stop time, `until`.
     fn reached_stop_time(&self) -> bool {
         let next = self.simulation.next_time();
@@ -474,58 +444,19 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .is_some_and(|until| next.is_none_or(|next| next > until))
     }
 
-    /// Describes the next event of the simulation without consuming it.
-    fn peek_next(&self) -> Next {
-        let timing_out = match self.simulation.next_alarm().map(Alarm::unpack) {
-            Some(Alarm::Timeout(op)) if self.waiting_client(op).is_some() => Some(op.0),
-            _ => None,
-        };
-        Next {
-            nodes: self.plan.nodes,
-            now: self.simulation.now(),
-            at: self.simulation.next_time(),
-            given_up: timing_out,
-        }
-    }
-
-    /// Sends the output that nodes produced on their own, between events.
-    fn apply_progress(&mut self, progress: Progress<N::Message>) {
-        self.simulation.pass_to(progress.at);
-        for (node, output) in progress.acted {
-            self.out = output;
-            self.flush(node);
-        }
-        self.sync_with_nodes();
-    }
-
-    /// Advances the simulation if the nodes have used time, and records which of them reached a crash point. Events
-    /// that were due meanwhile happen late.
-    fn sync_with_nodes(&mut self) {
-        self.place_annotations();
-        if let Some(now) = self.nodes.time() {
-            self.simulation.advance_to(now);
-        }
-        for (node, files) in self.nodes.take_fallen() {
-            self.simulation.note_crash_point_reached(node);
-            if let Some(files) = files {
-                self.simulation
-                    .note_unsynced(node, FaultName::PowerLoss, files);
-            }
-        }
-        self.handle_fault_events();
-    }
-
     fn start(&mut self) {
-        if self.nodes.have_relayed_sockets() {
+        if self.capabilities.has_relayed_sockets() {
             // For servers, this is half of their failover time.
             self.simulation.carry_packets(self.plan.settle_ns);
         }
-        self.simulation.set_rules(self.nodes.fault_rules());
+        self.simulation.set_rules(self.capabilities.fault_rules);
         for node in 0..self.plan.nodes {
             self.nodes.start(node, &mut self.out);
             self.flush(node);
         }
-        self.nodes.begin();
+        if let Some(processes) = self.nodes.processes_mut() {
+            processes.begin();
+        }
         self.schedule_internal_faults();
         for client in 0..self.plan.clients.len() {
             self.add_client(Work::Plan { client, next: 0 });
@@ -553,12 +484,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.client_state
             .attach_observations(&mut self.history, channels);
         self.history.tables = self.client_state.tables();
-        let situations = [self.client_state.situations(), self.nodes.situations()].concat();
-        let mut facts = self.nodes.facts();
+        let NodeStatistics {
+            situations,
+            mut facts,
+            load,
+        } = self.nodes.statistics();
+        let situations = [self.client_state.situations(), situations].concat();
         facts.note(Fact::RetriedWrite, self.retried_writes);
         facts.note(
             Fact::SeveralDown,
-            self.simulation.had_several_down && self.nodes.live_in_real_time(),
+            self.simulation.had_several_down && self.nodes.processes().is_some(),
         );
         facts.note(Fact::StayedDown, self.internal.stays_down);
         let mut run = Run {
@@ -570,7 +505,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             healed: self.healed,
             facts,
             situations,
-            load: self.nodes.load(),
+            load,
             cut_short,
             machine_was_busy: false,
             shortfalls: BTreeSet::new(),
@@ -630,7 +565,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             } => self.plan.clients[*steps]
                 .get(*next)
                 .map(|step| now + step.think_ns + backoff)
-                .filter(|at| self.nodes.time_limit().is_none_or(|limit| *at <= limit)),
+                .filter(|at| self.time_limit().is_none_or(|limit| *at <= limit)),
             Work::FinalReads { keys, .. } => (!keys.is_empty()).then_some(now),
             Work::Inspections { .. } => return,
             Work::Recovery => return self.end_stage(),
@@ -705,8 +640,14 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         waits.then_some(client)
     }
 
-    fn change_members(&mut self, node: u32, change: Change) {
-        self.nodes.change_members(node, change, &mut self.out);
+    /// Applies a fault to a node. Any output stays in `out`.
+    fn apply_fault(&mut self, node: u32, fault: NodeFault) {
+        self.nodes.apply_fault(node, fault, &mut self.out);
+    }
+
+    /// Applies a fault, and sends what the node outputs in reaction.
+    fn apply_fault_and_flush(&mut self, node: u32, fault: NodeFault) {
+        self.apply_fault(node, fault);
         self.flush(node);
     }
 
@@ -734,24 +675,18 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             SimulationEvent::Die { node, death } => self.kill(node, death),
             SimulationEvent::SetCrashPoint { node, nth, death } => {
-                if !self.nodes.doom(node, Some((nth, death))) {
+                if !self.set_crash_point(node, Some((nth, death))) {
                     self.simulation.note_crash_point_reached(node);
                     self.kill(node, death);
                 }
             }
             SimulationEvent::ClearCrashPoint(node) => {
-                self.nodes.doom(node, None);
+                self.set_crash_point(node, None);
             }
-            SimulationEvent::BackUp(node) => self.nodes.back_up(node),
-            SimulationEvent::Stop(node) => {
-                self.nodes.stop(node, &mut self.out);
-                self.flush(node);
-            }
-            SimulationEvent::Pause(node) => self.nodes.pause(node),
-            SimulationEvent::Resume(node) => {
-                self.nodes.resume(node, &mut self.out);
-                self.flush(node);
-            }
+            SimulationEvent::BackUp(node) => self.apply_fault(node, NodeFault::BackUp),
+            SimulationEvent::Stop(node) => self.apply_fault_and_flush(node, NodeFault::Stop),
+            SimulationEvent::Pause(node) => self.apply_fault(node, NodeFault::Pause),
+            SimulationEvent::Resume(node) => self.apply_fault_and_flush(node, NodeFault::Resume),
             SimulationEvent::Clock {
                 node,
                 jump_ns,
@@ -759,14 +694,17 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             } => {
                 // Clears the record of clock use, since earlier uses were before this change.
                 self.nodes.clock_was_used(node);
-                self.nodes.change_clock(node, jump_ns, drift_ppm);
+                self.apply_fault(node, NodeFault::ChangeClock { jump_ns, drift_ppm });
             }
-            SimulationEvent::Leave(node) => self.change_members(node, Change::Leave),
+            SimulationEvent::Leave(node) => {
+                self.apply_fault_and_flush(node, NodeFault::ChangeMembers(Change::Leave));
+            }
             SimulationEvent::Remove { node, by } => {
-                self.nodes.remove_member(by, node, &mut self.out);
-                self.flush(by);
+                self.apply_fault_and_flush(by, NodeFault::RemoveMember(node));
             }
-            SimulationEvent::Join(node) => self.change_members(node, Change::Join),
+            SimulationEvent::Join(node) => {
+                self.apply_fault_and_flush(node, NodeFault::ChangeMembers(Change::Join));
+            }
             SimulationEvent::Restart(node) => {
                 self.nodes.start(node, &mut self.out);
                 self.flush(node);
@@ -795,7 +733,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     fn kill(&mut self, node: u32, death: Death) {
-        if let Some(lost) = self.nodes.die(node, death) {
+        if let Some(lost) = self.nodes.crash(node, death) {
             self.simulation.note_unsynced(node, death.name(), lost);
         }
     }
@@ -823,12 +761,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
-    /// Tells the nodes where in the trace their latest step belongs.
-    fn place_annotations(&mut self) {
-        self.nodes
-            .place_annotations(self.simulation.trace_length(), self.simulation.now());
-    }
-
     fn flush(&mut self, node: u32) {
         self.place_annotations();
         if !self.out.is_empty() {
@@ -843,7 +775,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 Output::Send(to, message) => {
                     self.simulation
                         .send_or_lose(Address::Node(node), to, message, |lost| {
-                            self.nodes.on_loss(lost);
+                            if let Some(processes) = self.nodes.processes_mut() {
+                                processes.on_loss(lost);
+                            }
                         });
                 }
                 Output::SetTimer(after, timer) => self.simulation.set_timer(node, after, timer),

@@ -31,7 +31,7 @@ impl Run {
 impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Checks the recovery of a finished run if that applies, and adds the result to its facts.
     pub(super) fn check_recovery(&mut self, run: &mut Run) {
-        if !self.nodes.fault_rules().checks_recovery || !self.must_recover(run) {
+        if !self.capabilities.fault_rules.checks_recovery || !self.must_recover(run) {
             return;
         }
         let Some(write) = self.acknowledged_write(run) else {
@@ -44,7 +44,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             history.clients.len(),
         );
         let events = self.simulation.trace_length();
-        self.nodes.end_plan();
+        if let Some(processes) = self.nodes.processes_mut() {
+            processes.end_plan();
+        }
         let has_recovered = self.serves_again(write);
         self.history.operations.truncate(operations);
         self.history.keys.truncate(keys);
@@ -72,7 +74,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         run.first_final_read < operations.len()
             && operations
                 .any(|operation| operation.status == Status::Ok && !operation.action.is_write())
-            && !self.nodes.failed()
+            && !self.nodes_have_failed()
             && !self.is_hung()
             && !self.internal.is_damaged
             && faults().any(|kind| {

@@ -6,9 +6,8 @@ use serde_json::Value as Json;
 use sibcheck_checkers::history::Name;
 
 use crate::{
-    nodes::{Nodes, StateChange},
+    nodes::{StateChange, TraceFormat},
     simulation::{Address, TraceEntry, TraceEvent},
-    workloads::Workload,
 };
 
 /// Once the text of a trace has this length, it omits long messages. A storm of them would otherwise fill gigabytes.
@@ -41,10 +40,10 @@ pub struct Trace<M>(pub(super) Vec<TraceEntry<M>>);
 
 impl<M: Clone> Trace<M> {
     /// Formats the trace as one JSON object per line. The names and the nodes must be those of the run.
-    pub fn text<W: Workload>(
+    pub fn text(
         &self,
         (clients, names): (&[Name], &[Name]),
-        nodes: &impl Nodes<W, Message = M>,
+        nodes: &impl TraceFormat<M>,
     ) -> String {
         let name = |address: Address| {
             let name = match address {
@@ -91,7 +90,7 @@ impl<M: Clone> Trace<M> {
                     let kind = kind.map_or(String::new(), |kind| {
                         format!(r#","type":{}"#, Json::from(kind))
                     });
-                    let json = abridged(nodes.shown(message), text.len());
+                    let json = abridged(nodes.message_json(message), text.len());
                     // Writing to a string cannot fail.
                     let _ = writeln!(
                         text,
