@@ -14,8 +14,8 @@ use sibcheck_results::{
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
-    plans::{Kinds, Shape, Step, demands},
-    protocol::Case,
+    plans::{DataKinds, PlanStep, Shape, demands},
+    protocol::ConformanceCase,
     workloads::{Act, AnySchema, Dialect, Schema as _},
 };
 
@@ -29,7 +29,7 @@ use crate::{
 /// Runs these named cases on each program, or else the fixed cases of its dialects.
 pub(crate) fn run(
     programs: Vec<SelectedProgram>,
-    cases: &[(String, Case)],
+    cases: &[(String, ConformanceCase)],
     observer: &dyn Observer,
 ) -> Result<ConformResult, Failure> {
     let interrupt = observer.interrupt();
@@ -43,7 +43,7 @@ pub(crate) fn run(
             Some(Shape::OPERATIONS),
             Some(WantedFaults::Named(Vec::new())),
         );
-        profile.shared.leave_out.get_or_insert(Kinds::NONE);
+        profile.shared.leave_out.get_or_insert(DataKinds::NONE);
         profile.shared.nodes.get_or_insert(1);
         let mut probes = program::probes(&profile, folder.path(), SearchPolicy::CONFORM, observer)?;
         if cases.is_empty() {
@@ -112,8 +112,7 @@ fn check_demands(
         (subject.dialect().words(), shape.left_out.has_cas())
     {
         let schema = schema.without_cas();
-        let is_cas =
-            |step: &Step| matches!(step.act, Act::Registers(act) if schema.lacks(act).is_some());
+        let is_cas = |step: &PlanStep| matches!(step.act, Act::Registers(act) if schema.lacks(act).is_some());
         demands.retain(|demand| !demand.plan.clients.iter().flatten().any(is_cas));
     }
     for demand in demands {
@@ -178,7 +177,7 @@ fn compare_samples(program: &Program, report: &mut ConformResult) -> Result<(), 
 
 fn run_case(
     program: &Program,
-    case: &Case,
+    case: &ConformanceCase,
     number: usize,
     report: &mut ConformResult,
 ) -> Result<CaseResult, Failure> {
@@ -198,7 +197,8 @@ fn run_case(
 }
 
 /// Parses a case, and returns it with its name.
-pub(crate) fn parse(name: &str, text: &str) -> Result<(String, Case), Failure> {
-    let case = Case::parse(text).map_err(|error| Failure::usage(format!("{name}: {error}")))?;
+pub(crate) fn parse(name: &str, text: &str) -> Result<(String, ConformanceCase), Failure> {
+    let case =
+        ConformanceCase::parse(text).map_err(|error| Failure::usage(format!("{name}: {error}")))?;
     Ok((name.to_owned(), case))
 }

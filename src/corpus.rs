@@ -34,7 +34,7 @@ use sibcheck_results::cases::{CaseFile, CaseKind, CaseVerdict};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{InvariantName, Plan, PlanError},
-    protocol::Case,
+    protocol::ConformanceCase,
 };
 
 use crate::{fuzzing::TARGETS, history_file::HistoryFile};
@@ -433,7 +433,7 @@ impl SavedCase {
 
     /// Runs a conformance case against the store that it names, through the text protocol of a served node.
     fn check_conformance_case(&self, text: &str) -> Result<CaseVerdict, CorpusError> {
-        let case = Case::parse(text).map_err(|error| self.malformed(&error))?;
+        let case = ConformanceCase::parse(text).map_err(|error| self.malformed(&error))?;
         let Some(store) = case.store else {
             return Ok(CaseVerdict {
                 expected: Some("is a case".to_owned()),

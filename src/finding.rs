@@ -8,7 +8,7 @@ use sibcheck_campaign::{
 };
 use sibcheck_reports::{kept_by_both, timeline};
 use sibcheck_results::Proof;
-use sibcheck_simulator::{facts::Fact, plans::Shrunk};
+use sibcheck_simulator::{facts::Fact, plans::ShrinkResult};
 
 use crate::observer::{Observer, SavedRun, SavedRuns};
 
@@ -84,7 +84,7 @@ impl FindingHandler<'_> {
             run: observed.run,
             trace: observed.trace,
             breach: observed.breach,
-            shrunk: Shrunk {
+            shrunk: ShrinkResult {
                 plan,
                 tries: reproduction.tries,
             },

@@ -7,7 +7,7 @@
 )]
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use sibcheck_built_in::{AnyRecorded, run_store};
+use sibcheck_built_in::{AnyRecordedRun, run_store};
 use sibcheck_campaign::{Purpose, Subject};
 use sibcheck_checkers::judge;
 use sibcheck_simulator::{
@@ -34,7 +34,7 @@ fn line(criterion: &mut Criterion) {
         let histories: Vec<_> = plans
             .iter()
             .filter_map(|plan| match run_store(subject, plan, false).0 {
-                AnyRecorded::Siblings(recorded) => Some(recorded.history),
+                AnyRecordedRun::Siblings(recorded) => Some(recorded.history),
                 _ => None,
             })
             .collect();

@@ -6,7 +6,7 @@ use clap::Args;
 use sibcheck_base::{files, outside};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_reports::ReportContent;
-use sibcheck_simulator::{protocol::Case, workloads::Dialect};
+use sibcheck_simulator::{protocol::ConformanceCase, workloads::Dialect};
 
 use super::{
     Exit, Failure, bin, command_line::CommandLine, format::GivenFormat, library::LibraryFlags,
@@ -93,7 +93,7 @@ pub(super) fn conform(arguments: &Arguments, line: &CommandLine) -> Result<Exit,
     Ok(report.exit())
 }
 
-fn read(file: &Path, line: &CommandLine) -> Result<(String, Case), Failure> {
+fn read(file: &Path, line: &CommandLine) -> Result<(String, ConformanceCase), Failure> {
     let name = outside::path(file).to_string();
 
     let hint = bin::hint(&line.words, &name).map_or_else(String::new, |hint| format!("; {hint}"));

@@ -5,7 +5,7 @@ use std::{num::NonZeroU32, time::Duration};
 use clap::{Args, ValueHint};
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_simulator::{
-    plans::{Kinds, LocalhostPorts, LogPattern, LogRule, NetworkKind, Variables},
+    plans::{DataKinds, LocalhostPorts, LogPattern, LogRule, NetworkKind, Variables},
     workloads::collections::MAX_TXN_LENGTH,
 };
 
@@ -127,7 +127,7 @@ pub(super) struct ProfileFlags {
     /// Kinds of unusual keys and values not to send, separated by commas. `all` sends only plain keys and values. `cas` omits
     /// compare-and-set [default: the kinds that the program rejects in a probe; all with --network namespaces]
     #[arg(long, value_name = "KINDS")]
-    leave_out: Option<Kinds>,
+    leave_out: Option<DataKinds>,
 
     /// The maximum number of reads and writes in a transaction [default: 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_TXN_LENGTH)))]

@@ -16,7 +16,7 @@ use sibcheck_libraries::Script;
 use sibcheck_node::Server;
 use sibcheck_simulator::{
     plans::Plan,
-    protocol::{Case, parse_line},
+    protocol::{ConformanceCase, parse_line},
     workloads::Dialect,
 };
 use sibcheck_stores::Store;
@@ -67,7 +67,7 @@ fn round_trips(line: &[u8]) {
 
 fn files(text: &str) {
     // This only checks that parsing does not panic.
-    let _ = Case::parse(text);
+    let _ = ConformanceCase::parse(text);
     let _ = crate::profile::parse(text, "".as_ref(), |_, _| Ok(Dialect::Vc.into()));
     if let Ok(script) = Script::read(text) {
         assert!(

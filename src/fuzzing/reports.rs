@@ -19,7 +19,7 @@ use sibcheck_reports::{FORMATS, Page, ReportContent, json as json_report};
 use sibcheck_results::{HistoryVerdicts, ImportSource, Verification, VerifyResult};
 use sibcheck_simulator::{
     plans::Plan,
-    protocol::{Case, parse_line},
+    protocol::{ConformanceCase, parse_line},
     workloads::Dialect,
 };
 
@@ -129,7 +129,7 @@ fn files(data: &[u8]) {
     if let Err(error) = Plan::read(text) {
         assert_harmless_line(&error.to_string());
     }
-    if let Err(error) = Case::parse(text) {
+    if let Err(error) = ConformanceCase::parse(text) {
         assert_harmless_line(&error.to_string());
     }
     // This error quotes the faulty line of the file on separate lines.

@@ -4,7 +4,7 @@ use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::{Claim, collections::Model};
 use sibcheck_simulator::{
-    plans::{Kinds, NetworkKind, Shape, Time},
+    plans::{DataKinds, NetworkKind, Shape, Time},
     simulation::FaultName,
     workloads::{Dialect, collections::TransactionOptions},
 };
@@ -114,7 +114,7 @@ pub(super) fn program_bounds(
         shape.recovery = shape
             .recovery
             .or((nodes > 1).then_some(NetworkKind::RECOVERY));
-        shape.left_out = options.leave_out.unwrap_or(Kinds::ALL);
+        shape.left_out = options.leave_out.unwrap_or(DataKinds::ALL);
         if !options.has_size() {
             (shape.groups, shape.operations) =
                 (SERVER_GROUPS, SERVER_GROUPS * SERVER_GROUP_OPERATIONS);

@@ -8,7 +8,7 @@ use sibcheck_driver::{
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
-    plans::{Kinds, Shape},
+    plans::{DataKinds, Shape},
     workloads::WorkloadName,
 };
 
@@ -94,8 +94,8 @@ impl Draft {
         }
         let left_out = match shape.workload() {
             _ if !self.has_unknown_values() => shape.left_out,
-            WorkloadName::Registers => Kinds::ALL.and_cas(),
-            WorkloadName::Siblings | WorkloadName::Collections => Kinds::ALL,
+            WorkloadName::Registers => DataKinds::ALL.and_cas(),
+            WorkloadName::Siblings | WorkloadName::Collections => DataKinds::ALL,
         };
         // Siblings have a stronger claim on one node.
         let nodes = if self.has_inferred_cluster() {

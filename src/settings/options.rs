@@ -6,8 +6,8 @@ use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::{NodeNames, Program};
 use sibcheck_simulator::{
     plans::{
-        Conditions, Date, Kinds, LocalhostPorts, LogPattern, Machine, NetworkKind, Schedule, Shape,
-        Time, Variables,
+        Conditions, DataKinds, Date, LocalhostPorts, LogPattern, Machine, NetworkKind, Pacing,
+        Shape, Time, Variables,
     },
     simulation::{FaultName, Nanos},
     workloads::{Dialect, collections::TransactionOptions},
@@ -65,7 +65,7 @@ pub(crate) struct Options {
     pub(crate) clients: Option<u32>,
     pub(crate) keys: Option<u32>,
     pub(crate) groups: Option<u32>,
-    pub(crate) leave_out: Option<Kinds>,
+    pub(crate) leave_out: Option<DataKinds>,
     pub(crate) max_txn_length: Option<u8>,
     pub(crate) claim: Option<ClaimOrLevel>,
     pub(crate) replica_monotonic: Option<bool>,
@@ -85,7 +85,7 @@ pub(crate) struct Options {
     /// The faults that are injected besides those that would be chosen.
     pub(crate) added_faults: Vec<FaultName>,
     pub(crate) conditions: Conditions,
-    pub(crate) schedule: Schedule,
+    pub(crate) schedule: Pacing,
     pub(crate) bursts: bool,
     pub(crate) all_faults_at_once: bool,
 }

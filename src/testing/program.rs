@@ -7,7 +7,7 @@ use sibcheck_driver::{
     program_under_test::ProgramUnderTest,
 };
 
-use sibcheck_simulator::plans::{Kinds, LogPattern, LogRule, Shape, Time};
+use sibcheck_simulator::plans::{DataKinds, LogPattern, LogRule, Shape, Time};
 
 use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally};
 use crate::{
@@ -101,7 +101,7 @@ impl Check {
                 nodes: self.nodes.or(Some(1)),
                 clients: self.clients,
                 ops: self.operations.or(Some(Shape::OPERATIONS)),
-                leave_out: Some(Kinds::NONE),
+                leave_out: Some(DataKinds::NONE),
                 faults: self.faults.clone().map(WantedFaults::Named),
                 claim: self
                     .isolation

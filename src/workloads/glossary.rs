@@ -8,13 +8,13 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_simulator::{
     with_words,
-    workloads::{Dialect, Field, Schema as _},
+    workloads::{Dialect, FieldDoc, Schema as _},
 };
 
 use super::samples::{Sample, samples_of};
 
 /// The type of a message, and its fields.
-type MessageSchema = (String, Vec<Field>);
+type MessageSchema = (String, Vec<FieldDoc>);
 
 /// The messages of every built-in dialect, their fields and one exchange each, as Markdown. Requests that an earlier dialect
 /// has in the same form refer to it.
@@ -87,7 +87,7 @@ fn sample(dialect: &Dialect) -> Option<&'static Sample> {
     samples_of(dialect.name()).max_by_key(|sample| sample.text.len())
 }
 
-fn write_message(out: &mut String, kind: &str, fields: &[Field]) -> fmt::Result {
+fn write_message(out: &mut String, kind: &str, fields: &[FieldDoc]) -> fmt::Result {
     let mut first_cell = format!("`{kind}`");
     for (name, form, meaning) in fields {
         writeln!(out, "| {first_cell} | `{name}` | {form} | {meaning} |")?;

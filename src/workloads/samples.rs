@@ -7,7 +7,7 @@ pub struct Sample {
     pub dialect: &'static str,
     /// Its file's name, without the ending.
     pub name: &'static str,
-    /// The case, as [`Case::parse`](sibcheck_simulator::protocol::Case::parse) reads it.
+    /// The case, as [`ConformanceCase::parse`](sibcheck_simulator::protocol::Case::parse) reads it.
     pub text: &'static str,
 }
 
@@ -64,14 +64,14 @@ pub fn samples_of(dialect: &str) -> impl Iterator<Item = &'static Sample> {
 
 #[cfg(test)]
 mod tests {
-    use sibcheck_simulator::{protocol::Case, workloads::Dialect};
+    use sibcheck_simulator::{protocol::ConformanceCase, workloads::Dialect};
 
     use super::*;
 
     #[test]
     fn every_sample_is_a_case() {
         for sample in SAMPLES {
-            let case = Case::parse(sample.text);
+            let case = ConformanceCase::parse(sample.text);
             assert!(case.is_ok(), "{}: {case:?}", sample.name);
         }
     }

@@ -14,7 +14,7 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
-use sibcheck_simulator::protocol::Case;
+use sibcheck_simulator::protocol::ConformanceCase;
 
 use crate::support::root;
 
@@ -66,7 +66,7 @@ impl PipedNode {
 
 fn conforms(name: &str) {
     let path = root().join("corpora/conformance").join(name);
-    let case = Case::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
+    let case = ConformanceCase::parse(&std::fs::read_to_string(path).unwrap()).unwrap();
     let mut node = PipedNode::start(&case.store.unwrap().to_string());
     let mut lines = Vec::new();
     for line in &case.input {

@@ -10,7 +10,7 @@
 
 use sibcheck_checkers::Invariant;
 use sibcheck_simulator::{
-    plans::{Plan, Shape, Shrunk},
+    plans::{Plan, Shape, ShrinkResult},
     simulation::FaultName,
 };
 use sibcheck_stores::Store;
@@ -23,7 +23,7 @@ use crate::support::{
 };
 
 /// Shrinks the first failure from a seed on with at most `most` tries, and returns it with its invariant.
-fn shrunk(store: Store, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
+fn shrunk(store: Store, nodes: u32, seed: u64, most: u64) -> (ShrinkResult, Invariant) {
     let mut shape = Shape::with_nodes(store, nodes);
     if store.has_registers() {
         // Changes of the members have an election in nearly every run, which other faults then depend on.

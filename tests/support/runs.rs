@@ -13,7 +13,7 @@ use sibcheck_checkers::{History, history::Action};
 use sibcheck_engine::StopRule;
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
-    plans::{Plan, Shape, Shrunk},
+    plans::{Plan, Shape, ShrinkResult},
 };
 use sibcheck_stores::Store;
 
@@ -81,7 +81,7 @@ pub(crate) fn history_of(store: Store, plan: &Plan) -> History {
 }
 
 /// Shrinks a failure of a store, with at most `most` tries.
-pub(crate) fn shrink(store: Store, failure: &FirstFailure, most: u64) -> Shrunk {
+pub(crate) fn shrink(store: Store, failure: &FirstFailure, most: u64) -> ShrinkResult {
     let interrupt = Interrupt::default();
     let mut before_try = |tries, _| {
         if tries + 1 >= most {
@@ -97,7 +97,7 @@ pub(crate) fn shrink(store: Store, failure: &FirstFailure, most: u64) -> Shrunk 
         &interrupt,
         &mut before_try,
     );
-    Shrunk {
+    ShrinkResult {
         plan: found.smallest.unwrap().0,
         tries: found.tries,
     }

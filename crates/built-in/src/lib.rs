@@ -10,20 +10,20 @@ use sibcheck_checkers::{collections, registers};
 use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, StoreUnderTest},
     plans::Plan,
-    runner::{Behaviours, Recorded, drive_store, explore_store},
+    runner::{Behaviours, RecordedRun, drive_store, explore_store},
     workloads::{Collections, Registers, Siblings, siblings::TaggedValue},
 };
 use sibcheck_stores::{transaction_store::TransactionStore, with_store};
 
 /// A run of any workload.
 #[derive(Debug)]
-pub enum AnyRecorded {
+pub enum AnyRecordedRun {
     /// On a store of siblings.
-    Siblings(Recorded),
+    Siblings(RecordedRun),
     /// On a store of registers.
-    Registers(Recorded<registers::history::Action>),
+    Registers(RecordedRun<registers::history::Action>),
     /// With transactions.
-    Transactions(Recorded<collections::Action>),
+    Transactions(RecordedRun<collections::Action>),
 }
 
 /// Calls a function of the runner with the workload and the node type of a store.
@@ -31,19 +31,19 @@ macro_rules! drive {
     ($store:ident, $drive:ident $arguments:tt) => {
         if $store.store.isolation().is_some() {
             let (recorded, more) = $drive::<Collections, TransactionStore> $arguments;
-            (AnyRecorded::Transactions(recorded), more)
+            (AnyRecordedRun::Transactions(recorded), more)
         } else {
             with_store!($store.store,
                 siblings Node => {
                     let (recorded, more) = $drive::<Siblings, Node<TaggedValue>> $arguments;
-                    (AnyRecorded::Siblings(recorded), more)
+                    (AnyRecordedRun::Siblings(recorded), more)
                 },
                 registers => if $store.store.takes_transactions() {
                     let (recorded, more) = $drive::<Collections, SimulatedRegionNode> $arguments;
-                    (AnyRecorded::Transactions(recorded), more)
+                    (AnyRecordedRun::Transactions(recorded), more)
                 } else {
                     let (recorded, more) = $drive::<Registers, SimulatedRegionNode> $arguments;
-                    (AnyRecorded::Registers(recorded), more)
+                    (AnyRecordedRun::Registers(recorded), more)
                 },
             )
         }
@@ -51,11 +51,11 @@ macro_rules! drive {
 }
 
 /// Runs a plan on a built-in store. If `traced`, the text has one JSON object per message; otherwise it is empty.
-pub fn run_store(store: StoreUnderTest, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
+pub fn run_store(store: StoreUnderTest, plan: &Plan, traced: bool) -> (AnyRecordedRun, String) {
     drive!(store, drive_store(store, plan, traced))
 }
 
 /// Runs a plan on a built-in store, and returns the behaviours of its nodes.
-pub fn explore(store: StoreUnderTest, plan: &Plan) -> (AnyRecorded, Behaviours) {
+pub fn explore(store: StoreUnderTest, plan: &Plan) -> (AnyRecordedRun, Behaviours) {
     drive!(store, explore_store(store, plan))
 }

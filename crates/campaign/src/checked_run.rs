@@ -17,8 +17,8 @@ use sibcheck_checkers::{
 };
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{Plan, Position, ShrinkHints},
-    runner::{Recorded, Run},
+    plans::{Plan, ShrinkHints, StepPosition},
+    runner::{RecordedRun, Run},
     simulation::Nanos,
     workloads::{Dialect, Workload},
 };
@@ -50,7 +50,7 @@ pub enum RunError {
 /// When the history contradicts itself, which is a bug of sibcheck.
 pub fn check_run<W: Workload>(
     plan: &Plan,
-    Recorded { history, run }: Recorded<W::Object>,
+    RecordedRun { history, run }: RecordedRun<W::Object>,
 ) -> Result<CheckedRun, RunError> {
     if let (Some(options), Some(calls)) = (plan.transactions(), W::as_calls(&history)) {
         let history = transactions::from_calls(calls, options.level(), options.is_store_task())
@@ -191,7 +191,7 @@ impl CheckedRun {
             .iter()
             .find(|violation| invariant.is_none_or(|wanted| violation.invariant == wanted))?;
         let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().collect();
-        let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<Position> {
+        let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<StepPosition> {
             let step = |op: &OpId| self.record.steps.get(op.at()).copied();
             evidence.iter().filter_map(step).collect()
         };
@@ -210,7 +210,7 @@ impl CheckedRun {
         };
         let keys: BTreeSet<_> = evidence.iter().map(key).collect();
         let clients: BTreeSet<usize> = evidence_steps.iter().map(|(client, _)| *client).collect();
-        let key_steps: BTreeSet<Position> = OpId::all(self.record.steps.len())
+        let key_steps: BTreeSet<StepPosition> = OpId::all(self.record.steps.len())
             .take_while(|op| last.is_none_or(|last| *op <= last))
             .filter(|op| keys.contains(&key(op)))
             .filter_map(|op| self.record.steps.get(op.at()).copied())
@@ -219,7 +219,7 @@ impl CheckedRun {
             .iter()
             .copied()
             .filter(|step| clients.contains(&step.0));
-        let client_steps: BTreeSet<Position> = client_steps.collect();
+        let client_steps: BTreeSet<StepPosition> = client_steps.collect();
         let mut stack: Vec<OpId> = evidence.iter().copied().collect();
         while let Some(op) = stack.pop() {
             let sources = self.history.operation(op).sources.iter();
@@ -238,9 +238,9 @@ impl CheckedRun {
     pub(super) fn shrink_hints(
         &self,
         plan: &Plan,
-        suspects: Vec<BTreeSet<Position>>,
+        suspects: Vec<BTreeSet<StepPosition>>,
     ) -> ShrinkHints {
-        let mut times: BTreeMap<Position, (Nanos, Nanos)> = BTreeMap::new();
+        let mut times: BTreeMap<StepPosition, (Nanos, Nanos)> = BTreeMap::new();
         let mut with_write = BTreeSet::new();
         for (&step, operation) in self.record.steps.iter().zip(self.operations()) {
             let invoked = Nanos(operation.invoked);
@@ -267,7 +267,7 @@ impl CheckedRun {
 mod tests {
     use super::*;
     use crate::{Purpose, Subject};
-    use sibcheck_built_in::{AnyRecorded, run_store};
+    use sibcheck_built_in::{AnyRecordedRun, run_store};
     use sibcheck_simulator::{
         nodes::StoreUnderTest,
         plans::{SeededChoices, Shape, demands, generate},
@@ -286,7 +286,7 @@ mod tests {
         ] {
             let shape = Shape::new(store);
             let plan = generate(&shape, &mut SeededChoices::new(1), String::new());
-            let (AnyRecorded::Siblings(mut recorded), _) = run_store(store.into(), &plan, false)
+            let (AnyRecordedRun::Siblings(mut recorded), _) = run_store(store.into(), &plan, false)
             else {
                 unreachable!("{store} has siblings");
             };

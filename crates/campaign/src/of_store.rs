@@ -1,6 +1,6 @@
 //! A built-in store as the subject of a campaign.
 
-use sibcheck_built_in::{AnyRecorded, explore, run_store};
+use sibcheck_built_in::{AnyRecordedRun, explore, run_store};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{Plan, Shape},
@@ -22,11 +22,11 @@ fn run_and_check(
     Ok((check(plan, recorded)?, trace))
 }
 
-fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
+fn check(plan: &Plan, recorded: AnyRecordedRun) -> Result<CheckedRun, RunError> {
     match recorded {
-        AnyRecorded::Siblings(recorded) => check_run::<Siblings>(plan, recorded),
-        AnyRecorded::Registers(recorded) => check_run::<Registers>(plan, recorded),
-        AnyRecorded::Transactions(recorded) => check_run::<Collections>(plan, recorded),
+        AnyRecordedRun::Siblings(recorded) => check_run::<Siblings>(plan, recorded),
+        AnyRecordedRun::Registers(recorded) => check_run::<Registers>(plan, recorded),
+        AnyRecordedRun::Transactions(recorded) => check_run::<Collections>(plan, recorded),
     }
 }
 

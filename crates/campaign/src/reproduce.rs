@@ -9,7 +9,7 @@ use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers::{Invariant, history::FaultKind as Recorded};
 use sibcheck_engine::pool;
 use sibcheck_simulator::{
-    plans::{self, LogPattern, Plan, Position, ShrinkHints, Shrinker, Shrunk, Time},
+    plans::{self, LogPattern, Plan, ShrinkHints, ShrinkResult, Shrinker, StepPosition, Time},
     simulation::{FaultKind, FaultName, Nanos},
 };
 
@@ -123,7 +123,7 @@ impl<'a> Finding<'a> {
 }
 
 /// The sets of the last steps that began before a node failed: one, two, four and so on.
-fn last_steps(observed: &ObservedRun) -> Vec<BTreeSet<Position>> {
+fn last_steps(observed: &ObservedRun) -> Vec<BTreeSet<StepPosition>> {
     let begun = &observed.run.record.steps;
     let counts = std::iter::successors(Some(1), |count| Some(count * 2));
     let counts = counts.take_while(|count| *count < begun.len());
@@ -385,7 +385,7 @@ impl<S: Subject> Reproducer<'_, S> {
         (plan, first): (&Plan, &ObservedRun),
         shrink_for: Option<Duration>,
         progress: &mut dyn FnMut(u64, usize),
-    ) -> (Shrunk, Option<(Plan, ObservedRun)>) {
+    ) -> (ShrinkResult, Option<(Plan, ObservedRun)>) {
         let Self {
             subject,
             finding,
@@ -430,7 +430,7 @@ fn shrink<S: Subject>(
     (plan, first): (Plan, &ShrinkHints),
     threads: usize,
     mut should_continue: impl FnMut(u64, &Plan) -> bool,
-) -> (Shrunk, Option<(Plan, ObservedRun)>) {
+) -> (ShrinkResult, Option<(Plan, ObservedRun)>) {
     let nodes = plan.nodes;
     let execute = |(): &mut (), smaller: &Plan| {
         // A smaller cluster has not promised to survive as many crashes.
@@ -488,5 +488,5 @@ fn shrink<S: Subject>(
         }
     }
     let plan = shrinker.best().clone();
-    (Shrunk { plan, tries }, smallest)
+    (ShrinkResult { plan, tries }, smallest)
 }

@@ -5,7 +5,7 @@ use sibcheck_checkers::{
     AnyCheckedHistory, Outcome,
     transactions::{Level, Transaction},
 };
-use sibcheck_simulator::facts::{Counts, Fact};
+use sibcheck_simulator::facts::{Fact, OrderedCounts};
 
 use crate::CheckedRun;
 
@@ -14,13 +14,13 @@ use crate::CheckedRun;
 #[serde(from = "Vec<(String, u64)>", into = "Vec<(&'static str, u64)>")]
 pub struct Situations {
     /// The facts of the runs.
-    pub facts: Counts<Fact>,
+    pub facts: OrderedCounts<Fact>,
     /// The runs that keep each isolation level.
-    pub kept_levels: Counts<Level>,
+    pub kept_levels: OrderedCounts<Level>,
     /// The runs that violate each.
-    pub violated_levels: Counts<Level>,
+    pub violated_levels: OrderedCounts<Level>,
     /// The corner cases of histories and clients, and the mechanisms of stores.
-    named: Counts<&'static str>,
+    named: OrderedCounts<&'static str>,
 }
 
 impl Situations {

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_simulator::{
-    facts::{Counts, Fact},
+    facts::{Fact, OrderedCounts},
     protocol::{ErrorCode, SERVICES},
     simulation::{Purpose, Random},
 };
@@ -171,8 +171,8 @@ impl Services {
     }
 
     /// Its requests, and the responses that were based on a stale value.
-    pub(crate) fn facts(&self) -> Counts<Fact> {
-        let mut facts = Counts::default();
+    pub(crate) fn facts(&self) -> OrderedCounts<Fact> {
+        let mut facts = OrderedCounts::default();
         facts.note(Fact::ServiceRequest, self.requests);
         facts.note(Fact::StaleSeqKv, self.sequential.stale);
         facts.note(Fact::StaleLwwKv, self.stale_replicas);

@@ -16,7 +16,7 @@
 use serde_json::{Value as Json, json};
 use sibcheck_simulator::{
     nodes::store_messages,
-    protocol::{Envelope, Malformed, object},
+    protocol::{Envelope, MalformedMessage, object},
 };
 use sibcheck_stores::regions::{ClientRequest, RegionNode, Response, Strategy, key_of};
 
@@ -27,7 +27,7 @@ use super::benchmark::{Benchmark, Latencies, rounded};
 const MAX_COUNT: u64 = 100;
 
 /// Decodes the request.
-pub(super) fn benchmark(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
+pub(super) fn benchmark(envelope: &Envelope) -> Result<Benchmark<RegionNode>, MalformedMessage> {
     let count = |name: &str| {
         let count = envelope
             .body

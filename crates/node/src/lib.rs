@@ -47,7 +47,9 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_base::{outside::Outside, time::nanos, timers::Timers};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
-    protocol::{Envelope, ErrorCode, Malformed, big_integers, error_body, object, parse_line},
+    protocol::{
+        Envelope, ErrorCode, MalformedMessage, big_integers, error_body, object, parse_line,
+    },
     simulation::Nanos,
     workloads::{Registers, Siblings},
 };
@@ -282,7 +284,7 @@ impl Server {
         let parsed = self.parse(line);
         let answered = parsed.and_then(|envelope| self.message(&envelope));
         if let Err(error) = answered {
-            let Malformed { what, reply_to } = error;
+            let MalformedMessage { what, reply_to } = error;
             match reply_to {
                 Some((src, msg_id)) => {
                     let body = error_body(ErrorCode::MalformedRequest, &what);
@@ -294,7 +296,7 @@ impl Server {
     }
 
     /// Parses a line, and refuses a request that is nested too deeply or has an integer that would be rounded.
-    fn parse(&self, line: &[u8]) -> Result<Envelope, Malformed> {
+    fn parse(&self, line: &[u8]) -> Result<Envelope, MalformedMessage> {
         #[derive(Deserialize)]
         #[serde(expecting = "struct Message")]
         struct RawEnvelope<Body> {
@@ -324,12 +326,12 @@ impl Server {
         let what = format!("a field is nested more than {MAX_FIELD_DEPTH} levels deep");
         // Fields that are skipped may have any depth.
         let Ok(RawEnvelope::<Header> { src, body, .. }) = serde_json::from_slice(line) else {
-            return Err(Malformed::unanswerable(what));
+            return Err(MalformedMessage::unanswerable(what));
         };
         let peer_type = self.node.as_ref().map(|node| node.peer_type());
         if peer_type.is_none() || peer_type != body.r#type.as_deref() {
             let reply_to = body.msg_id.map(|msg_id| (src, msg_id));
-            return Err(Malformed { what, reply_to });
+            return Err(MalformedMessage { what, reply_to });
         }
         parse_line(line).or_else(|error| {
             let RawEnvelope { src, dest, body } =
@@ -385,7 +387,7 @@ impl Server {
         }
     }
 
-    fn message(&mut self, envelope: &Envelope) -> Result<(), Malformed> {
+    fn message(&mut self, envelope: &Envelope) -> Result<(), MalformedMessage> {
         if let Some(error) = &self.failed {
             // The node must not start again without its records.
             let body = error_body(ErrorCode::TemporarilyUnavailable, &error.to_string());
@@ -423,7 +425,7 @@ impl Server {
         Ok(())
     }
 
-    fn init(&mut self, envelope: &Envelope) -> Result<(), Malformed> {
+    fn init(&mut self, envelope: &Envelope) -> Result<(), MalformedMessage> {
         #[derive(Deserialize)]
         struct Init {
             node_id: String,

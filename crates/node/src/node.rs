@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_base::{outside::Outside, time::nanos};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
-    protocol::{Envelope, ErrorCode, Malformed, error_body, object},
+    protocol::{Envelope, ErrorCode, MalformedMessage, error_body, object},
     simulation::Nanos,
     workloads::Siblings,
 };
@@ -31,7 +31,7 @@ pub(super) trait RunningNode {
     fn peer_type(&self) -> &'static str;
 
     /// Handles a message; `None` when its type is not known.
-    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<NodeOutput>, Malformed>>;
+    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<NodeOutput>, MalformedMessage>>;
 
     /// Handles a timer.
     fn timer(&mut self, timer: u32) -> Vec<NodeOutput>;
@@ -118,19 +118,19 @@ pub(super) trait ServedStore<K>:
         word: Self::Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<DecodedRequest<Self::Request>, Malformed>;
+    ) -> Result<DecodedRequest<Self::Request>, MalformedMessage>;
 
     /// The answer to a request of somebody who tests the node from outside; `None` if it is no such request.
     fn tested(
         &mut self,
         _envelope: &Envelope,
         _effects: &mut EffectsOf<Self>,
-    ) -> Option<Result<Map<String, Json>, Malformed>> {
+    ) -> Option<Result<Map<String, Json>, MalformedMessage>> {
         None
     }
 
     /// What the node is asked to measure; `None` if it is no such request.
-    fn measured(_envelope: &Envelope) -> Option<Result<Benchmark<Self>, Malformed>> {
+    fn measured(_envelope: &Envelope) -> Option<Result<Benchmark<Self>, MalformedMessage>> {
         None
     }
 
@@ -181,7 +181,7 @@ where
         word: Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<DecodedRequest<SiblingRequest<Content>>, Malformed> {
+    ) -> Result<DecodedRequest<SiblingRequest<Content>>, MalformedMessage> {
         word.decode(envelope, names)
     }
 
@@ -318,7 +318,7 @@ impl<K: 'static, N: ServedStore<K>> WireNode<K, N> {
         body
     }
 
-    fn hear(&mut self, envelope: &Envelope) -> Result<Vec<NodeOutput>, Malformed> {
+    fn hear(&mut self, envelope: &Envelope) -> Result<Vec<NodeOutput>, MalformedMessage> {
         let kind = N::Message::TYPE;
         if let Some(what) = self.configuration.differs(&envelope.body) {
             return Err(envelope.malformed(format!("a message of {:?}: {what}", envelope.src)));
@@ -433,7 +433,7 @@ impl<K: 'static, N: ServedStore<K>> RunningNode for WireNode<K, N> {
         N::Message::TYPE
     }
 
-    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<NodeOutput>, Malformed>> {
+    fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<NodeOutput>, MalformedMessage>> {
         if envelope.kind() == N::Message::TYPE {
             return Some(self.hear(envelope));
         }

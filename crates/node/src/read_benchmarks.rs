@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 use sibcheck_simulator::{
-    protocol::{Envelope, Malformed, object},
+    protocol::{Envelope, MalformedMessage, object},
     simulation::Nanos,
 };
 use sibcheck_stores::{
@@ -38,7 +38,7 @@ const MAX_MEASURED_REQUESTS: u64 = 100_000;
 const MEASURED: &str = "\"sibcheck:benchmark\"";
 
 /// A whole number in a request to measure something.
-fn count(envelope: &Envelope, name: &str, most: u64) -> Result<u64, Malformed> {
+fn count(envelope: &Envelope, name: &str, most: u64) -> Result<u64, MalformedMessage> {
     let count = envelope.body.get(name).and_then(Json::as_u64);
     count.filter(|count| *count <= most).ok_or_else(|| {
         let what = format!("{name:?} has to be a whole number of at most {most}");
@@ -82,7 +82,9 @@ fn strategy(name: &str) -> Option<(RegisterRequest, &'static str)> {
 }
 
 /// Reads and writes, with each strategy to read.
-pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
+pub(super) fn compare_strategies(
+    envelope: &Envelope,
+) -> Result<Benchmark<RegionNode>, MalformedMessage> {
     let reads = count(envelope, "read_pct", 100)?;
     let writes = count(envelope, "write_pct", 100)?;
     let strategies = envelope.body.get("strategies").and_then(Json::as_array);
@@ -139,7 +141,9 @@ pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Region
 }
 
 /// Reads by a read index and through the log. A new value is written before each read, so that a stale one shows.
-pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
+pub(super) fn compare_reads(
+    envelope: &Envelope,
+) -> Result<Benchmark<RegionNode>, MalformedMessage> {
     let reads = count(envelope, "num_reads", MAX_MEASURED_REQUESTS / 2)?;
     // Only this node writes the key: the keys of clients are JSON texts, and this one is not.
     let key = Key::from(format!("sibcheck:benchmark:{}", envelope.dest).as_str());

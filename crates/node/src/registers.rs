@@ -71,7 +71,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
     nodes::store_messages,
-    protocol::{Envelope, ErrorCode, Malformed, error_body, object},
+    protocol::{Envelope, ErrorCode, MalformedMessage, error_body, object},
     simulation::Nanos,
     workloads::Registers,
 };
@@ -168,7 +168,9 @@ impl Word {
 
 /// Whether a lease ends before the others elect another leader, whatever their clocks differ by, and how long the leader
 /// may then use it. This only evaluates the given times: the store's own are fixed.
-fn lease(field: impl Fn(&str) -> Result<u64, Malformed>) -> Result<Map<String, Json>, Malformed> {
+fn lease(
+    field: impl Fn(&str) -> Result<u64, MalformedMessage>,
+) -> Result<Map<String, Json>, MalformedMessage> {
     let lease = field("lease_duration_ms")?;
     let (election, skew) = (field("election_timeout_ms")?, field("max_clock_skew_ms")?);
     let safe = lease.saturating_add(skew) < election;
@@ -189,7 +191,7 @@ fn lease(field: impl Fn(&str) -> Result<u64, Malformed>) -> Result<Map<String, J
 }
 
 /// The client's own number for a write, if it has one.
-fn numbered(envelope: &Envelope) -> Result<Option<NumberedWrite>, Malformed> {
+fn numbered(envelope: &Envelope) -> Result<Option<NumberedWrite>, MalformedMessage> {
     store_messages::numbered(&envelope.body).map_err(|what| envelope.malformed(what))
 }
 
@@ -197,7 +199,7 @@ fn numbered(envelope: &Envelope) -> Result<Option<NumberedWrite>, Malformed> {
 fn transaction(
     envelope: &Envelope,
     operations: &Json,
-) -> Result<Vec<(Key, RegisterAct)>, Malformed> {
+) -> Result<Vec<(Key, RegisterAct)>, MalformedMessage> {
     let odd = |why: &str| {
         envelope.malformed(format!(
             "\"operations\" {why}, as in [{{\"op\":\"put\",\"key\":\"a\",\"value\":1}},{{\"op\":\"get\",\"key\":\"b\"}}]"
@@ -235,7 +237,7 @@ impl ServedStore<Registers> for RegionNode {
         word: Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<DecodedRequest<ClientRequest>, Malformed> {
+    ) -> Result<DecodedRequest<ClientRequest>, MalformedMessage> {
         match word {
             Word::Join => return Ok(DecodedRequest::Change(Change::Join)),
             Word::Leave => return Ok(DecodedRequest::Change(Change::Leave)),
@@ -298,7 +300,7 @@ impl ServedStore<Registers> for RegionNode {
         &mut self,
         envelope: &Envelope,
         effects: &mut EffectsOf<Self>,
-    ) -> Option<Result<Map<String, Json>, Malformed>> {
+    ) -> Option<Result<Map<String, Json>, MalformedMessage>> {
         let number = |name: &str| {
             // Terms and indices grow by one, so none is ever larger.
             let number = envelope.body.get(name).and_then(Json::as_u64);
@@ -338,7 +340,7 @@ impl ServedStore<Registers> for RegionNode {
         known.contains(&envelope.kind()).then(tested)
     }
 
-    fn measured(envelope: &Envelope) -> Option<Result<Benchmark<Self>, Malformed>> {
+    fn measured(envelope: &Envelope) -> Option<Result<Benchmark<Self>, MalformedMessage>> {
         match envelope.kind() {
             "read_benchmark" => Some(compare_strategies(envelope)),
             "contention_benchmark" => Some(contention::benchmark(envelope)),
@@ -430,13 +432,13 @@ impl ServedStore<Registers> for RegionNode {
 }
 
 /// A field that has to be a whole number.
-fn whole_number(envelope: &Envelope, name: &str, value: &Json) -> Result<u64, Malformed> {
+fn whole_number(envelope: &Envelope, name: &str, value: &Json) -> Result<u64, MalformedMessage> {
     let odd = || envelope.malformed(format!("{name:?} has to be a whole number"));
     value.as_u64().ok_or_else(odd)
 }
 
 /// How new the value of a read has to be, if it need not be the latest.
-fn freshness(word: Word, envelope: &Envelope) -> Result<Option<Freshness>, Malformed> {
+fn freshness(word: Word, envelope: &Envelope) -> Result<Option<Freshness>, MalformedMessage> {
     let number = |name: &str| {
         let given = envelope.body.get(name).filter(|given| !given.is_null());
         let given = given.map(|given| whole_number(envelope, name, given));

@@ -49,7 +49,7 @@
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
-use sibcheck_simulator::protocol::{Envelope, ErrorCode, Malformed, error_body, object};
+use sibcheck_simulator::protocol::{Envelope, ErrorCode, MalformedMessage, error_body, object};
 use sibcheck_stores::{Change, Key, Sibling, SiblingAnswer, SiblingRequest, Stamp, dynamo::ring};
 
 use super::content::Content;
@@ -177,7 +177,7 @@ pub(super) enum DecodedRequest<R = SiblingRequest<Content>> {
 /// # Errors
 ///
 /// When the request names none, or the node that is asked.
-pub(super) fn dead_node(envelope: &Envelope, names: &[Actor]) -> Result<u32, Malformed> {
+pub(super) fn dead_node(envelope: &Envelope, names: &[Actor]) -> Result<u32, MalformedMessage> {
     let dead = envelope.body.get("node").and_then(Json::as_str);
     let mut all = (0..).zip(names);
     let what = match all.find(|(_, name)| Some(name.as_str()) == dead) {
@@ -207,7 +207,7 @@ impl Word {
         self,
         envelope: &Envelope,
         slots: &[Actor],
-    ) -> Result<DecodedRequest, Malformed> {
+    ) -> Result<DecodedRequest, MalformedMessage> {
         let name = self.name;
         let fields = &envelope.body;
         let needs = |what: &str| Err(envelope.malformed(format!("{name} needs {what}")));

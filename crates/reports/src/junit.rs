@@ -14,7 +14,7 @@ use sibcheck_checkers::{
     AnyCheckedHistory, CheckedHistory, History, Invariant, Object, Outcome, Promise, Verdict,
     by_claim::ByClaim, checked_history::ViolationRef, explanation::Moment,
 };
-use sibcheck_simulator::protocol::{Compared, Difference};
+use sibcheck_simulator::protocol::{Difference, LineComparison};
 use std::sync::Arc;
 
 use quick_junit::{
@@ -524,10 +524,10 @@ fn lines(difference: &Difference) -> String {
     for (to, lines) in &difference.destinations {
         for line in lines {
             match line {
-                Compared::Same(_) => {}
-                Compared::Missing(line) => text.push(format!("to {to}\n- {line}")),
-                Compared::Unexpected(line) => text.push(format!("to {to}\n+ {line}")),
-                Compared::Other { expected, got, .. } => {
+                LineComparison::Same(_) => {}
+                LineComparison::Missing(line) => text.push(format!("to {to}\n- {line}")),
+                LineComparison::Unexpected(line) => text.push(format!("to {to}\n+ {line}")),
+                LineComparison::Other { expected, got, .. } => {
                     text.push(format!("to {to}\n- {expected}\n+ {got}"));
                 }
             }

@@ -4,8 +4,8 @@ use serde_json::Value as Json;
 use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::{Outcome, history::Name};
 use sibcheck_simulator::{
-    plans::{Demand, Denied},
-    protocol::{Compared, Difference},
+    plans::{Demand, Denial},
+    protocol::{Difference, LineComparison},
 };
 
 use crate::exit::Exit;
@@ -52,7 +52,7 @@ pub enum CaseResult {
 pub struct DemandRun {
     /// The run, and the verdict on its history.
     pub run: CheckedRun,
-    denied: Option<Denied>,
+    denied: Option<Denial>,
     /// The number of refused writes, and the number of all writes.
     pub refused: (usize, usize),
     /// The messages between clients and nodes: sender, recipient and body.
@@ -89,8 +89,8 @@ impl DemandRun {
         let (op, what) = match (self.denied, violations.first()) {
             (None, Some(violation)) => return violation.anomaly.to_string(),
             (None, None) => return String::new(),
-            (Some(Denied::Refused(op)), _) => (op, "was refused"),
-            (Some(Denied::Unanswered(op)), _) => (op, "got no definite response"),
+            (Some(Denial::Refused(op)), _) => (op, "was refused"),
+            (Some(Denial::Unanswered(op)), _) => (op, "got no definite response"),
         };
         let steps = history.steps(&[op]);
         let operation = steps.first().map_or("", |step| step.text.as_str());
@@ -174,7 +174,7 @@ impl ConformResult {
         for (_, lines) in &difference.destinations {
             for line in lines {
                 match line {
-                    Compared::Other { fields, .. } => {
+                    LineComparison::Other { fields, .. } => {
                         let describe = |value: &Option<_>| {
                             value
                                 .as_ref()
@@ -189,12 +189,12 @@ impl ConformResult {
                             )
                         }));
                     }
-                    Compared::Missing(line) => pointers.push(format!(
+                    LineComparison::Missing(line) => pointers.push(format!(
                         "a missing {}",
                         line["body"]["type"].as_str().unwrap_or("line")
                     )),
-                    Compared::Unexpected(_) => pointers.push("an extra line".to_owned()),
-                    Compared::Same(_) => {}
+                    LineComparison::Unexpected(_) => pointers.push("an extra line".to_owned()),
+                    LineComparison::Same(_) => {}
                 }
             }
         }

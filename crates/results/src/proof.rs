@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use sibcheck_campaign::{Breach, CheckedRun, FailureKind, Repeats, logs::LogViolation};
 use sibcheck_checkers::{Outcome, history::FaultRecord};
-use sibcheck_simulator::plans::Shrunk;
+use sibcheck_simulator::plans::ShrinkResult;
 
 /// A violation or the failure of a node, with everything that is needed to repeat it.
 #[derive(Clone, Debug)]
@@ -16,7 +16,7 @@ pub struct Proof {
     /// How many operations the failing plan had.
     pub original: usize,
     /// The shrunk plan.
-    pub shrunk: Shrunk,
+    pub shrunk: ShrinkResult,
     /// The run of the shrunk plan, and its verdict.
     pub run: CheckedRun,
     /// The trace of its messages, as it is saved.

@@ -81,15 +81,15 @@ impl Fact {
 
 /// Counts by key, in the order in which the keys first appeared.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Counts<K>(Vec<(K, u64)>);
+pub struct OrderedCounts<K>(Vec<(K, u64)>);
 
-impl<K> Default for Counts<K> {
+impl<K> Default for OrderedCounts<K> {
     fn default() -> Self {
         Self(Vec::new())
     }
 }
 
-impl<K: Copy + PartialEq> Counts<K> {
+impl<K: Copy + PartialEq> OrderedCounts<K> {
     /// The count of a key, 0 if it is missing.
     pub fn count(&self, key: K) -> u64 {
         let found = self.iter().find(|(known, _)| *known == key);

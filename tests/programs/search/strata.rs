@@ -14,7 +14,7 @@ use sibcheck_campaign::{CheckedRun, Purpose};
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{
-    plans::{Kinds, Plan, STRATA, SeededChoices, Shape, Step, Stratum, generate},
+    plans::{DataKinds, Plan, PlanStep, STRATA, SeededChoices, Shape, Stratum, generate},
     runner,
     simulation::{Latency, Nanos},
 };
@@ -186,7 +186,7 @@ fn each_stratum_exercises_its_client_profile() {
 fn ahead(wait: u64, relay: bool) -> u64 {
     let shape = Shape {
         faults: Vec::new(),
-        left_out: Kinds::ALL,
+        left_out: DataKinds::ALL,
         ..Shape::new(Store::VERSIONED)
     };
     let mut plan = generate(&shape, &mut SeededChoices::new(1), String::new());
@@ -194,7 +194,7 @@ fn ahead(wait: u64, relay: bool) -> u64 {
     plan.network.client_latency = constant(10);
     plan.network.node_latency = constant(1_000);
     plan.network.links.clear();
-    let step = |node, think, act: Act| Step {
+    let step = |node, think, act: Act| PlanStep {
         think_ns: Nanos(think),
         node,
         key: 0,

@@ -11,7 +11,7 @@ use sibcheck::workloads::Dialect;
 use sibcheck_campaign::Purpose;
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
-use sibcheck_simulator::plans::{Kinds, SeededChoices, Shape, generate};
+use sibcheck_simulator::plans::{DataKinds, SeededChoices, Shape, generate};
 
 use crate::support::{have, of_each, python, sibcheck};
 
@@ -240,7 +240,7 @@ fn the_printed_command_draws_the_same_without_finding_out_again() {
 }
 
 /// The first seed in the range whose run on one node violates its claim.
-fn first_violation(name: &str, flag: &str, seeds: Range<u64>, left_out: Kinds) -> Option<u64> {
+fn first_violation(name: &str, flag: &str, seeds: Range<u64>, left_out: DataKinds) -> Option<u64> {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
     let node = concat!(
         env!("CARGO_MANIFEST_DIR"),
@@ -276,10 +276,10 @@ fn what_a_program_confuses_is_a_violation() {
     ];
     of_each(&flags, |flag| {
         let name = format!("vocabulary-confused{flag}");
-        let found = first_violation(&name, flag, 1..81, Kinds::NONE);
+        let found = first_violation(&name, flag, 1..81, DataKinds::NONE);
         println!("{flag}: {found:?}");
         assert!(found.is_some(), "{flag}");
-        let plain = first_violation(&name, flag, 1..4, Kinds::ALL);
+        let plain = first_violation(&name, flag, 1..4, DataKinds::ALL);
         assert_eq!(plain, None, "{flag} with plain keys and values");
     });
 }

@@ -8,7 +8,7 @@ use std::{fs, path::PathBuf, process::Output};
 use serde_json::Value as Json;
 use sibcheck::workloads::Dialect;
 use sibcheck_simulator::{
-    plans::{SeededChoices, Shape, Step, Time, generate},
+    plans::{PlanStep, SeededChoices, Shape, Time, generate},
     simulation::{FaultName, Nanos},
 };
 
@@ -187,7 +187,7 @@ fn a_plan_in_real_time_takes_only_a_few_periods() {
             ..Shape::of_program(Dialect::Vc, 5)
         };
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-        let pauses = |steps: &Vec<Step>| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
+        let pauses = |steps: &Vec<PlanStep>| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
         let longest = plan.clients.iter().map(pauses).max().unwrap();
         assert!(longest > period.0, "seed {seed}: {longest}");
         assert!(

@@ -14,8 +14,8 @@ use sibcheck_campaign::{CheckedRun, check_run};
 use sibcheck_checkers::{display, history};
 use sibcheck_simulator::{
     nodes::{InProcess, Serves, node_name},
-    plans::{Act, Plan, Step},
-    runner::{Recorded, drive, drive_until},
+    plans::{Act, Plan, PlanStep},
+    runner::{RecordedRun, drive, drive_until},
     simulation::{Fault, FaultKind, Latency, Nanos, NetworkPlan, PartitionShape},
     workloads::Workload,
 };
@@ -85,7 +85,7 @@ pub struct SteppedCluster<N: Steppable> {
     troubles: BTreeMap<(Trouble, u32), usize>,
     partition: Option<Partition>,
     nodes: SimulatedNodes<N>,
-    recorded: Recorded<ObjectOf<N>>,
+    recorded: RecordedRun<ObjectOf<N>>,
 }
 
 /// A latency between two numbers of microseconds.
@@ -351,7 +351,7 @@ impl<N: Steppable> SteppedCluster<N> {
         let mut plan = self.plan.clone();
         let last = self.operations().last().ok_or(Refusal::Nothing)?;
         if self.now > self.answered {
-            plan.clients.push(vec![Step {
+            plan.clients.push(vec![PlanStep {
                 think_ns: self.now,
                 node: N::usual_node(self, plan.keys[last.key as usize].as_str()),
                 key: last.key,
@@ -447,7 +447,7 @@ fn run_until<N: Steppable>(
     store: Store,
     plan: &Plan,
     until: Nanos,
-) -> (SimulatedNodes<N>, Recorded<ObjectOf<N>>) {
+) -> (SimulatedNodes<N>, RecordedRun<ObjectOf<N>>) {
     let mut nodes = SimulatedNodes::<N>::of_store(store, plan);
     let recorded = drive_until(plan, &mut nodes, until);
     (nodes, recorded)

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::history::{self, Status};
 use sibcheck_simulator::{
-    plans::{Act, Plan, Step},
+    plans::{Act, Plan, PlanStep},
     simulation::Nanos,
 };
 use sibcheck_stores::Key;
@@ -77,7 +77,7 @@ impl<N: Steppable> SteppedCluster<N> {
         let key = place(&mut plan.keys, Key::from(key));
         let mut think_ns = at.since(free);
         for act in acts {
-            plan.clients[player].push(Step {
+            plan.clients[player].push(PlanStep {
                 think_ns,
                 node,
                 key,

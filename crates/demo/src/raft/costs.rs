@@ -2,8 +2,8 @@
 
 use sibcheck_simulator::{
     nodes::{InProcess, SimulatedRegionNode},
-    plans::{Plan, Step, Time},
-    runner::{Recorded, drive_until},
+    plans::{Plan, PlanStep, Time},
+    runner::{RecordedRun, drive_until},
     simulation::{Latency, Nanos, NetworkPlan},
     workloads::{Registers, registers::Act},
 };
@@ -63,7 +63,7 @@ fn run(
     plan: &Plan,
 ) -> (
     InProcess<Registers, SimulatedRegionNode>,
-    Recorded<ObjectOf<SimulatedRegionNode>>,
+    RecordedRun<ObjectOf<SimulatedRegionNode>>,
 ) {
     let mut nodes = InProcess::of_store(store, plan);
     let recorded = drive_until(plan, &mut nodes, END);
@@ -79,7 +79,7 @@ fn measure(reads: Reads, nodes: u32, seed: u64, at_leader: bool) -> Cost {
     let role = |node: u32| Some(cluster.store(node)?.0.inspected(&"".into()).role);
     let mut all = 0..nodes;
     let coordinator = all.find(|node| (role(*node) == Some(NodeRole::Leader)) == at_leader);
-    let step = |number: u32| Step {
+    let step = |number: u32| PlanStep {
         think_ns: if number == 0 { BEGIN } else { Nanos::ZERO },
         node: coordinator.unwrap_or(0),
         key: 0,

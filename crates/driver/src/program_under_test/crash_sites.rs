@@ -9,7 +9,7 @@ use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{
-        Plan, Position, Shape,
+        Plan, Shape, StepPosition,
         restarts::{AfterRestart, Aim, CrashPoint, Ending},
     },
     simulation::{Nanos, Outage},
@@ -44,7 +44,7 @@ const MAX_PLANS_PER_CALL: usize = 14;
 struct SourceRun {
     run: Plan,
     /// The time and the step of each client operation.
-    begun: Vec<(Nanos, Position)>,
+    begun: Vec<(Nanos, StepPosition)>,
     cost: u64,
 }
 

@@ -6,7 +6,7 @@ use sibcheck_campaign::{CheckedRun, ObservedRun, Planner as _, RunError, Subject
 use sibcheck_checkers::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, Time, generate},
+    plans::{Conditions, DataKinds, Plan, PlanStep, SeededChoices, Shape, Time, generate},
     simulation::{Fault, FaultKind, Latency, Nanos, PartitionShape},
     workloads::WorkloadName,
 };
@@ -186,7 +186,7 @@ fn quiet_plan(shape: &Shape, seed: u64) -> Plan {
     let shape = Shape {
         faults: Vec::new(),
         bursts: false,
-        left_out: Kinds::ALL.and_cas(),
+        left_out: DataKinds::ALL.and_cas(),
         conditions: Conditions::default(),
         operations: Shape::OPERATIONS,
         clients: Shape::CLIENTS,
@@ -246,7 +246,7 @@ fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> 
 /// A plan with so many writes in a row at one node.
 fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
     let mut plan = quiet_plan(shape, 0);
-    let is_write = |step: &&Step| step.act.values().len() == 1 && step.act.operations() == 1;
+    let is_write = |step: &&PlanStep| step.act.values().len() == 1 && step.act.operations() == 1;
     let steps = || plan.clients.iter().flatten();
     let (first, write) = steps()
         .next()
@@ -256,7 +256,7 @@ fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
     let writes = steps().filter(is_write).zip(delays).take(count);
     plan.clients = vec![
         writes
-            .map(|(step, think_ns)| Step {
+            .map(|(step, think_ns)| PlanStep {
                 think_ns,
                 node: write.node,
                 ..step.clone()
@@ -351,7 +351,7 @@ fn gap_before_faults(run: &CheckedRun) -> Option<Nanos> {
 
 fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
     let mut plan = writing_plan(shape, 1)?;
-    let Step { node, think_ns, .. } = plan.clients[0][0];
+    let PlanStep { node, think_ns, .. } = plan.clients[0][0];
     plan.faults = vec![Fault {
         what: FaultKind::Clock {
             node,

@@ -46,7 +46,7 @@ use sibcheck_checkers::{Claim, Outcome, collections, history::Status};
 use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{LocalhostPorts, Machine, NetworkKind, Plan, Schedule, Time},
+    plans::{LocalhostPorts, Machine, NetworkKind, Pacing, Plan, Time},
     runner,
     simulation::Nanos,
     with_words,
@@ -84,7 +84,7 @@ pub struct ProgramUnderTest {
     /// Whether its runs end with the check that the nodes serve again.
     checks_recovery: AtomicBool,
     stats: Mutex<ProgramFacts>,
-    schedule: Schedule,
+    schedule: Pacing,
     /// The ports on localhost, in namespaces.
     pub localhost_ports: LocalhostPorts,
     /// The machine of its nodes.
@@ -125,7 +125,7 @@ impl ProgramUnderTest {
                 real_time_because,
                 ..ProgramFacts::default()
             }),
-            schedule: Schedule::default(),
+            schedule: Pacing::default(),
             localhost_ports: LocalhostPorts::default(),
             machine: Machine::default(),
             probe_deaths: ProbeDeaths::default(),
@@ -177,7 +177,7 @@ impl ProgramUnderTest {
     }
 
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
-    pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
+    pub fn configure(&mut self, schedule: Pacing, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
         // A steady schedule measures latencies.
         self.machine.instant_work = schedule.steady_for.is_some();

@@ -27,7 +27,7 @@ use sibcheck_results::{
 };
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{Kind, Shape, Time},
+    plans::{DataKind, Shape, Time},
 };
 
 use super::{
@@ -291,7 +291,7 @@ fn write_program(
     }
     // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
     // worth reporting.
-    let fails_on_everything = program.not_taken.len() == Kind::ALL.len() && result.failed();
+    let fails_on_everything = program.not_taken.len() == DataKind::ALL.len() && result.failed();
     if !fails_on_everything {
         for (label, kinds) in kinds_left_out(program) {
             writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::Outcome;
 use sibcheck_results::conform::{CaseResult, ConformCase, ConformResult, DemandRun};
-use sibcheck_simulator::protocol::{Compared, Difference};
+use sibcheck_simulator::protocol::{Difference, LineComparison};
 
 use crate::phrases;
 
@@ -105,7 +105,10 @@ const GOT: Style = Style::new().fg_color(Some(anstyle::Color::Ansi(AnsiColor::Gr
 fn write_difference(out: &mut String, difference: &Difference, width: usize) -> fmt::Result {
     writeln!(out, "  - expected, + got")?;
     for (destination, lines) in &difference.destinations {
-        if lines.iter().all(|line| matches!(line, Compared::Same(_))) {
+        if lines
+            .iter()
+            .all(|line| matches!(line, LineComparison::Same(_)))
+        {
             continue;
         }
         writeln!(out, "  to {}", Outside(destination))?;
@@ -119,17 +122,17 @@ fn write_difference(out: &mut String, difference: &Difference, width: usize) -> 
         };
         for line in lines {
             match line {
-                Compared::Same(line) => show(Style::new(), ' ', line)?,
-                Compared::Missing(line) => show(EXPECTED, '-', line)?,
-                Compared::Unexpected(line) => show(GOT, '+', line)?,
-                Compared::Other { expected, got, .. } => {
+                LineComparison::Same(line) => show(Style::new(), ' ', line)?,
+                LineComparison::Missing(line) => show(EXPECTED, '-', line)?,
+                LineComparison::Unexpected(line) => show(GOT, '+', line)?,
+                LineComparison::Other { expected, got, .. } => {
                     show(EXPECTED, '-', expected)?;
                     show(GOT, '+', got)?;
                 }
             }
         }
         for line in lines {
-            let Compared::Other { fields, .. } = line else {
+            let LineComparison::Other { fields, .. } = line else {
                 continue;
             };
             for field in fields {

@@ -21,7 +21,7 @@ use sibcheck_results::{
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
-    protocol::{Compared, Difference},
+    protocol::{Difference, LineComparison},
     simulation::Traffic,
 };
 
@@ -525,11 +525,11 @@ fn protocol_test(case: &ConformCase) -> objects::ProtocolTest {
 }
 
 fn destinations(difference: &Difference) -> Vec<Json> {
-    let line = |line: &Compared| match line {
-        Compared::Same(line) => json!({"same": line}),
-        Compared::Missing(line) => json!({"missing": line}),
-        Compared::Unexpected(line) => json!({"unexpected": line}),
-        Compared::Other {
+    let line = |line: &LineComparison| match line {
+        LineComparison::Same(line) => json!({"same": line}),
+        LineComparison::Missing(line) => json!({"missing": line}),
+        LineComparison::Unexpected(line) => json!({"unexpected": line}),
+        LineComparison::Other {
             expected,
             got,
             fields,

@@ -25,7 +25,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
 
 use crate::{
-    facts::{Counts, Fact},
+    facts::{Fact, OrderedCounts},
     simulation::{Address, Death, FaultRules, Nanos},
     workloads::{Request, Siblings, Workload},
 };
@@ -102,7 +102,7 @@ pub struct NodeStatistics {
     /// How often each mechanism of the nodes was used, by name.
     pub situations: Vec<(&'static str, u64)>,
     /// The facts of the run that only the nodes know.
-    pub facts: Counts<Fact>,
+    pub facts: OrderedCounts<Fact>,
     /// Measures of the nodes' work, by name.
     pub load: Load,
 }

@@ -3,7 +3,7 @@
 use sibcheck_base::disk_error::DiskError;
 
 use super::{
-    Plan, Position, Shape,
+    Plan, Shape, StepPosition,
     internal_faults::outages_after_damage,
     restarts::{CrashPoint, add_client, cut_at},
 };
@@ -23,7 +23,7 @@ impl Plan {
     #[must_use]
     pub fn with_error_at(
         &self,
-        begun: &[(Nanos, Position)],
+        begun: &[(Nanos, StepPosition)],
         point: CrashPoint,
         number: usize,
         shape: &Shape,

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::Claim;
 
-use super::{Shape, Step, Stratum, Time};
+use super::{PlanStep, Shape, Stratum, Time};
 use crate::{
     choices::{Choices, narrow},
     simulation::{FaultName, Nanos, Purpose},
@@ -166,7 +166,7 @@ pub(super) fn clients<W: Workload>(
     groups: &[Group<W>],
     values: &mut PlanValues,
     choices: &mut impl Choices,
-) -> Vec<Vec<Step>> {
+) -> Vec<Vec<PlanStep>> {
     let clients = shape.clients.max(1);
     let options = shape.program.as_ref().and_then(Dialect::transactions);
     let is_interactive = options.is_some_and(TransactionOptions::is_interactive);
@@ -190,7 +190,7 @@ pub(super) fn clients<W: Workload>(
             while left > 0 {
                 let act = drawing.act(client, left, values, choices);
                 left -= act.operations();
-                let mut step = Step {
+                let mut step = PlanStep {
                     think_ns: style.think(choices),
                     node: narrow(
                         if choices.percent(Purpose::Operations, style.roaming_percent) {
@@ -230,7 +230,7 @@ pub(super) fn clients<W: Workload>(
                 {
                     left -= 1;
                     let further = choices.between(Purpose::Operations, 1, u64::from(nodes) - 1);
-                    steps.push(Step {
+                    steps.push(PlanStep {
                         think_ns: Nanos::ZERO,
                         node: narrow((u64::from(step.node) + further) % u64::from(nodes)),
                         act: follow_up_act.into(),

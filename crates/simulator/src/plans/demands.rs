@@ -17,7 +17,7 @@ use crate::{
 };
 
 use super::{
-    Plan, Setup, Shape, Step,
+    Plan, PlanStep, Setup, Shape,
     generate::{PERIODS_TO_SETTLE, plain_keys},
 };
 
@@ -35,7 +35,7 @@ pub struct Demand {
 
 /// An operation that did not succeed although it had to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Denied {
+pub enum Denial {
     /// It was refused, or ended in an error.
     Refused(OpId),
     /// There was no answer, or one that leaves the result open.
@@ -45,7 +45,7 @@ pub enum Denied {
 impl Demand {
     /// The first operation that was refused or not answered. With a custom dialect, a write may be refused if
     /// the key was written before.
-    pub fn denied(&self, checked: &dyn AnyCheckedHistory) -> Option<Denied> {
+    pub fn denied(&self, checked: &dyn AnyCheckedHistory) -> Option<Denial> {
         let mut denied = OpId::all(checked.metadata().operation_count).filter_map(|op| {
             let operation = checked.operation(op);
             let written = |key| {
@@ -58,8 +58,8 @@ impl Demand {
                 Status::Fail if operation.is_write && self.may_refuse && written(operation.key) => {
                     None
                 }
-                Status::Fail => Some(Denied::Refused(op)),
-                Status::Info => Some(Denied::Unanswered(op)),
+                Status::Fail => Some(Denial::Refused(op)),
+                Status::Info => Some(Denial::Unanswered(op)),
             }
         });
         denied.next()
@@ -86,8 +86,8 @@ const CLIENT_LATENCY: Nanos = Nanos::from_micros(100);
 const NODE_LATENCY: Nanos = Nanos::from_millis(1);
 
 /// The steps of each client, with pauses so that one operation of the script begins in every slot.
-fn timed<A: Acts + Into<Act>>(script: &Script<A>, nodes: u32, slot: Nanos) -> Vec<Vec<Step>> {
-    let mut clients: Vec<(Nanos, Vec<Step>)> = Vec::new();
+fn timed<A: Acts + Into<Act>>(script: &Script<A>, nodes: u32, slot: Nanos) -> Vec<Vec<PlanStep>> {
+    let mut clients: Vec<(Nanos, Vec<PlanStep>)> = Vec::new();
     let mut begin = slot.since(SLOT);
     for line in &script.lines {
         let at = line.client as usize;
@@ -99,7 +99,7 @@ fn timed<A: Acts + Into<Act>>(script: &Script<A>, nodes: u32, slot: Nanos) -> Ve
         }
         let legs = 2 * u64::from(line.act.operations());
         let (free, steps) = &mut clients[at];
-        steps.push(Step {
+        steps.push(PlanStep {
             think_ns: begin.since(*free),
             node: line.client % nodes,
             key: line.key,
@@ -128,7 +128,7 @@ fn plan<W: Workload>(
     let keys = clients
         .iter()
         .flatten()
-        .flat_map(Step::keys)
+        .flat_map(PlanStep::keys)
         .max()
         .map(|key| key as usize + 1);
     let constant = |ns| Latency::Constant { ns };

@@ -3,7 +3,7 @@
 use sibcheck_checkers::{Claim, collections::Call};
 
 use super::{
-    Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,
+    Conditions, DataKind, DataKinds, Plan, PlanStep, SeededChoices, Shape, Table, Time,
     durability::expose_losses,
     generate::{LOCAL, MAX_HEALTHY_LATENCY, generate_mix},
     leaders::RECOVERIES_TO_START,
@@ -62,7 +62,7 @@ fn plain_bounds(shape: &Shape, operations: u32) -> Shape {
     Shape {
         faults: Vec::new(),
         bursts: false,
-        left_out: Kinds::ALL.and_cas(),
+        left_out: DataKinds::ALL.and_cas(),
         conditions: Conditions {
             topology: shape.conditions.topology,
             ..Conditions::default()
@@ -120,9 +120,9 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
         time: Time::Virtual,
         bursts: true,
         left_out: if shape.left_out.has_cas() {
-            Kinds::ALL.and_cas()
+            DataKinds::ALL.and_cas()
         } else {
-            Kinds::ALL
+            DataKinds::ALL
         },
         clients: shape.clients.min(Shape::CLIENTS),
         ..plain_bounds(shape, 2 * shape.operations.min(Shape::OPERATIONS))
@@ -289,8 +289,9 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     };
     let kinds = shape.left_out.others_of(Table::Values).into_iter();
     // To a register they are equal to integers.
-    let kinds = kinds
-        .filter(|kind| *kind != Kind::WholeFloats || shape.workload() != WorkloadName::Registers);
+    let kinds = kinds.filter(|kind| {
+        *kind != DataKind::WholeFloats || shape.workload() != WorkloadName::Registers
+    });
     let values: Vec<_> = kinds
         .flat_map(|kind| (0..kind.shapes()).filter_map(move |at| kind.member(at)))
         .collect();
@@ -304,7 +305,7 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     }
     plan.values = values;
     let writes_at = |node| {
-        let step = |value| Step {
+        let step = |value| PlanStep {
             think_ns: if value == 0 {
                 start_time(shape)
             } else {
@@ -351,7 +352,7 @@ pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
     let read = steps.iter().find(|step| step.act.alone().is_none())?;
     let mut writes = steps.iter().filter_map(|step| step.act.alone());
     let step = |act, node, think_ns| {
-        let mut step = Step {
+        let mut step = PlanStep {
             think_ns,
             node,
             key: 0,

@@ -1,6 +1,8 @@
 //! Shapes the writes of a program's plan, so that what an outage has lost still shows at its end.
 
-use super::{Kind, Plan, Shape, rotation::in_order_of_time, validation::MAX_PLAN_KEYS, vocabulary};
+use super::{
+    DataKind, Plan, Shape, rotation::in_order_of_time, validation::MAX_PLAN_KEYS, vocabulary,
+};
 use crate::{
     choices::narrow,
     simulation::FaultName::{Crash, PowerLoss, Stop},
@@ -25,7 +27,7 @@ pub(super) fn expose_losses(plan: &mut Plan, shape: &Shape) {
         add_cold_keys(plan);
     }
     let takes_long_texts = with_words!(dialect.words(), W, schema => schema.sends_anything())
-        && !shape.left_out.contains(Kind::LongTexts);
+        && !shape.left_out.contains(DataKind::LongTexts);
     if takes_long_texts && allows(PowerLoss) && shape.conditions.big_values.is_none() {
         for (one_in, bytes) in LONG_VALUES {
             vocabulary::enlarge(plan, one_in, bytes);
@@ -70,25 +72,25 @@ fn add_cold_keys(plan: &mut Plan) {
 mod tests {
     use super::*;
     use crate::{
-        plans::{Kinds, Schedule, SeededChoices, Time},
+        plans::{DataKinds, Pacing, SeededChoices, Time},
         workloads::Dialect,
     };
 
-    fn plan(dialect: &Dialect, left_out: Kinds, seed: u64) -> Plan {
+    fn plan(dialect: &Dialect, left_out: DataKinds, seed: u64) -> Plan {
         let shape = Shape {
             faults: vec![PowerLoss],
             time: Time::Virtual,
             left_out,
             ..Shape::of_program(dialect.clone(), 3)
         };
-        Schedule::default().generate(&shape, &mut SeededChoices::new(seed), String::new())
+        Pacing::default().generate(&shape, &mut SeededChoices::new(seed), String::new())
     }
 
     #[test]
     fn such_plans_can_be_saved_in_every_dialect() {
         for dialect in Dialect::all() {
             for seed in 0..20 {
-                plan(dialect, Kinds::NONE, seed).validated().unwrap();
+                plan(dialect, DataKinds::NONE, seed).validated().unwrap();
             }
         }
     }
@@ -96,8 +98,8 @@ mod tests {
     #[test]
     fn some_keys_are_used_once_and_values_are_long_only_if_they_may_be() {
         for seed in 0..20 {
-            let [free, plain] =
-                [Kinds::NONE, Kinds::ALL].map(|left_out| plan(&Dialect::LinKv, left_out, seed));
+            let [free, plain] = [DataKinds::NONE, DataKinds::ALL]
+                .map(|left_out| plan(&Dialect::LinKv, left_out, seed));
             let uses = plain
                 .clients
                 .iter()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Kinds, Plan, Shape};
+use super::{DataKinds, Plan, Shape};
 use crate::{
     simulation::{Purpose, Random},
     workloads::{Act, AnySchema, Dialect, siblings},
@@ -16,7 +16,7 @@ pub(super) fn are_distinguished(dialect: &Dialect) -> bool {
 /// In half of the plans, gives a third of the writes the value of another client's earlier write of the key. No value
 /// is written more than twice.
 pub(super) fn draw(shape: &Shape, plan: &mut Plan) {
-    if shape.left_out == Kinds::ALL || !shape.program.as_ref().is_some_and(are_distinguished) {
+    if shape.left_out == DataKinds::ALL || !shape.program.as_ref().is_some_and(are_distinguished) {
         return;
     }
     let mut random = Random::new(plan.network.seed, Purpose::Names);

@@ -18,7 +18,7 @@ use crate::{
 };
 
 use super::{
-    Plan, Setup, Shape, Step, Stratum, Time,
+    Plan, PlanStep, Setup, Shape, Stratum, Time,
     clients::{Group, clients},
     equal_values, faults, last_writes, leaders, many_siblings, rotation,
     variants::Variant,
@@ -148,7 +148,7 @@ fn slow_services(nodes: u32, choices: &mut impl Choices) -> impl Iterator<Item =
 /// answers.
 fn add_faults<W: Workload>(
     shape: &Shape,
-    clients: &mut [Vec<Step>],
+    clients: &mut [Vec<PlanStep>],
     network: &mut NetworkPlan,
     choices: &mut impl Choices,
 ) -> (Vec<Fault>, Nanos) {
@@ -303,7 +303,7 @@ impl Plan {
 }
 
 /// Lets every fourth write pass the context of another key, unless it passes none.
-fn mix_contexts(clients: &mut [Vec<Step>]) {
+fn mix_contexts(clients: &mut [Vec<PlanStep>]) {
     let acts = clients.iter_mut().flatten().map(|step| &mut step.act);
     let writes = acts.filter_map(|act| match act {
         Act::Siblings(act) if *act != siblings::Act::Read => Some(act),
@@ -462,14 +462,14 @@ fn latency(typical_micros: u64, choices: &mut impl Choices) -> Latency {
 }
 
 /// The approximate duration of all operations, within which faults are placed.
-pub(super) fn expected_length(clients: &[Vec<Step>], network: &NetworkPlan) -> Nanos {
+pub(super) fn expected_length(clients: &[Vec<PlanStep>], network: &NetworkPlan) -> Nanos {
     let round_trip = network.client_latency.round_trip();
     // An interactive transaction has about two.
-    let pauses = |step: &Step| match step.act {
+    let pauses = |step: &PlanStep| match step.act {
         Act::Collections(act) => act.pause_ns.unwrap_or_default().times(2),
         _ => Nanos::ZERO,
     };
-    let length = |steps: &Vec<Step>| {
+    let length = |steps: &Vec<PlanStep>| {
         steps.iter().fold(Nanos::ZERO, |sum, step| {
             sum + step.think_ns + round_trip + pauses(step)
         })

@@ -4,7 +4,7 @@
 
 use sibcheck_checkers::Claim;
 
-use super::{Shape, Step, Time, faults};
+use super::{PlanStep, Shape, Time, faults};
 use crate::{
     choices::Choices,
     simulation::{Fault, FaultKind, FaultName, Nanos, Purpose},
@@ -27,13 +27,13 @@ const RACE_MARGIN: Nanos = Nanos::from_millis(1_000);
 /// take over the remaining steps of these two. `length_of` estimates how long operations take.
 pub(super) fn race(
     shape: &Shape,
-    clients: &mut [Vec<Step>],
-    length_of: impl Fn(&[Vec<Step>]) -> Nanos,
+    clients: &mut [Vec<PlanStep>],
+    length_of: impl Fn(&[Vec<PlanStep>]) -> Nanos,
     seed: Option<u64>,
 ) -> Option<Fault> {
     let dialect = shape.program.as_ref()?;
     let (others, racers) = clients.split_last_chunk_mut::<2>()?;
-    let last_write = |steps: &[Step]| steps.iter().rposition(|step| step.act.alone().is_some());
+    let last_write = |steps: &[PlanStep]| steps.iter().rposition(|step| step.act.alone().is_some());
     let writes = [last_write(&racers[0])?, last_write(&racers[1])?];
     let applies = seed? % 2 == 0
         && dialect.is_maelstrom_workload()
@@ -52,11 +52,11 @@ pub(super) fn race(
         {
             let other = &mut others[index % others.len()];
             let node = other[0].node;
-            other.push(Step { node, ..step });
+            other.push(PlanStep { node, ..step });
         }
     }
     let start = length_of(others) + RACE_MARGIN;
-    let Step { node, key, .. } = racers[0][0];
+    let PlanStep { node, key, .. } = racers[0][0];
     for write in racers.iter_mut().flatten() {
         (write.think_ns, write.node) = (start, node);
         write.map_keys(|_, _| key);
@@ -76,7 +76,7 @@ pub(super) fn race(
 pub(super) fn partition(
     shape: &Shape,
     length: Nanos,
-    clients: &mut [Vec<Step>],
+    clients: &mut [Vec<PlanStep>],
     faults: &mut Vec<Fault>,
     choices: &mut impl Choices,
 ) {
@@ -102,7 +102,7 @@ pub(super) fn partition(
         }
         _ => short,
     };
-    let pauses = |steps: &[Step]| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
+    let pauses = |steps: &[PlanStep]| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
     if let Some(steps) = clients.iter_mut().max_by_key(|steps| pauses(steps))
         && let Some(read) = steps.iter().rposition(|step| step.act.alone().is_none())
     {

@@ -6,7 +6,7 @@
 //! fails, the plan is merely another one with pauses and partitions.
 
 use super::{
-    Plan, Shape, Step, Time,
+    Plan, PlanStep, Shape, Time,
     faults::shuffled,
     leaders::{RECOVERIES_TO_START, hold},
     rotation,
@@ -161,8 +161,8 @@ struct LeaderScript {
     now: Nanos,
     faults: Vec<Fault>,
     /// The steps that are yet to be scheduled.
-    steps: Vec<Step>,
-    clients: Vec<Vec<Step>>,
+    steps: Vec<PlanStep>,
+    clients: Vec<Vec<PlanStep>>,
     choices: SeededChoices,
 }
 
@@ -204,7 +204,7 @@ impl LeaderScript {
                 step.act = registers::Act::Read.into();
             }
             let delay = Nanos(self.choices.below(Purpose::Operations, span.0.max(1)));
-            self.clients.push(vec![Step {
+            self.clients.push(vec![PlanStep {
                 think_ns: self.now + self.latency.times(4) + delay,
                 node,
                 ..step

@@ -15,7 +15,7 @@ use crate::{
     },
 };
 
-use super::{Shape, Step, faults};
+use super::{PlanStep, Shape, faults};
 
 /// How long clients wait at first, in recoveries: until then a leader has most likely been elected.
 pub(super) const RECOVERIES_TO_START: u64 = 2;
@@ -117,7 +117,7 @@ const EXTRA_TIMEOUT_RECOVERIES: u64 = 2;
 pub(super) fn replace_leaders(
     shape: &Shape,
     (recovery, length): (Nanos, Nanos),
-    clients: &mut [Vec<Step>],
+    clients: &mut [Vec<PlanStep>],
     faults: &mut Vec<Fault>,
     choices: &mut impl Choices,
 ) -> Nanos {
@@ -180,7 +180,7 @@ pub(super) fn replace_leaders(
 }
 
 /// Replaces many writes by reads.
-fn mostly_read(clients: &mut [Vec<Step>], choices: &mut impl Choices) {
+fn mostly_read(clients: &mut [Vec<PlanStep>], choices: &mut impl Choices) {
     for step in clients.iter_mut().flatten() {
         if choices.percent(Purpose::Faults, READS_INSTEAD_PERCENT)
             && let Some(plainest) = step.act.plainer().first()
@@ -333,7 +333,7 @@ mod tests {
         let mut of_leaders = 0;
         for seed in 0..100 {
             let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-            let first = |steps: &Vec<crate::plans::Step>| steps[0].think_ns;
+            let first = |steps: &Vec<crate::plans::PlanStep>| steps[0].think_ns;
             assert!(plan.clients.iter().map(first).min() >= Some(recovery.times(2)));
             let first_moment = plan.faults.iter().find_map(|fault| match fault.what {
                 FaultKind::LeaderAt(moment, _) => Some(moment),

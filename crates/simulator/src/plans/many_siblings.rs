@@ -2,7 +2,7 @@
 //!
 //! Each needs a client of its own: a store may let a blind write supersede its client's earlier ones.
 
-use super::{Plan, Shape, Step, fewest_runs};
+use super::{Plan, PlanStep, Shape, fewest_runs};
 use crate::{
     simulation::Nanos,
     workloads::{
@@ -64,7 +64,7 @@ pub(super) fn add(shape: &Shape, seed: Option<u64>, mut plan: Plan) -> Plan {
     plan.drop_unused_values();
     for writer in 1..=writers {
         let (value, context) = (plan.add_plain_value(), ContextChoice::Blind);
-        plan.clients.push(vec![Step {
+        plan.clients.push(vec![PlanStep {
             think_ns: INTERVAL.times(writer.into()),
             node: writer.saturating_sub(AT_ONE_NODE) % plan.nodes,
             key,

@@ -53,7 +53,7 @@ mod vocabulary;
 pub use crate::choices::ByteChoices;
 pub use crate::choices::{Choices, SeededChoices};
 pub use crate::workloads::Act;
-pub use demands::{Demand, Denied, demands};
+pub use demands::{Demand, Denial, demands};
 pub use error::PlanError;
 pub use flags::Flags;
 pub(crate) use generate::LONG_TIMEOUT;
@@ -68,16 +68,16 @@ pub use neighbours::neighbours;
 pub use scenarios::{
     condense, delay_retries, hold_messages, race_for_new_keys, replace_disk, stall_commits,
 };
-pub use schedule::Schedule;
+pub use schedule::Pacing;
 pub use servers::{NetworkKind, UnknownNetwork};
 pub use setup::{Guarantee, Setup};
 pub use shape::{Conditions, Shape};
-pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk};
+pub use shrink::{ShrinkHints, ShrinkResult, Shrinker, StepPosition};
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
 pub use takeover::takeover_reads;
-pub use vocabulary::{Kind, Kinds, Table, UnknownKind};
+pub use vocabulary::{DataKind, DataKinds, Table, UnknownKind};
 
 use std::{fmt, str::FromStr};
 
@@ -138,12 +138,12 @@ pub struct Plan {
     /// How long the healed cluster is left alone before the final reads.
     pub settle_ns: Nanos,
     /// What each client does, one operation after the other.
-    pub clients: Vec<Vec<Step>>,
+    pub clients: Vec<Vec<PlanStep>>,
     /// The faults.
     pub faults: Vec<Fault>,
     /// The verdict that a saved regression expects.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub expect: Option<Expected>,
+    pub expect: Option<ExpectedVerdict>,
     /// The invariant that a run of the plan violated when the plan was saved. Another run without a
     /// violation shows that the bug is gone if it tests this invariant and every request succeeds, even if
     /// it is too small for a verdict on the claim.
@@ -153,8 +153,8 @@ pub struct Plan {
 
 /// The verdict that a saved plan is expected to lead to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Expected {
+#[serde(deny_unknown_fields, expecting = "struct Expected")]
+pub struct ExpectedVerdict {
     /// The outcome.
     #[serde(with = "as_text")]
     pub verdict: Outcome,
@@ -305,8 +305,8 @@ impl FromStr for Time {
 
 /// One operation of a client. `A` is the type of its act: that of any workload or, while a file is read, of one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Step<A = Act> {
+#[serde(deny_unknown_fields, expecting = "struct Step")]
+pub struct PlanStep<A = Act> {
     /// How long the client waits before it.
     pub think_ns: Nanos,
     /// The node that it is sent to, by position from 0.
@@ -317,7 +317,7 @@ pub struct Step<A = Act> {
     pub act: A,
 }
 
-impl Step {
+impl PlanStep {
     /// Its key, or those of its micro-operations.
     fn keys(&self) -> Vec<u32> {
         match self.act {

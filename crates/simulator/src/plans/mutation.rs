@@ -37,12 +37,12 @@ pub fn mutate(plan: &mut Plan, seed: u64) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plans::{Shape, Step, generate};
+    use crate::plans::{PlanStep, Shape, generate};
 
     #[test]
     fn timing_changes_but_faults_and_lengths_do_not() {
         let shape = Shape::of_program(Dialect::Dvv, 3);
-        let length = |steps: &Vec<Step>| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
+        let length = |steps: &Vec<PlanStep>| steps.iter().map(|step| step.think_ns.0).sum::<u64>();
         for seed in 0..20 {
             let drawn = generate(&shape, &mut SeededChoices::new(seed), String::new());
             let mut plan = drawn.clone();

@@ -6,7 +6,7 @@
 
 use sibcheck_base::random::mixed;
 
-use super::{Act, Plan, Step, Time};
+use super::{Act, Plan, PlanStep, Time};
 use crate::{
     simulation::{FaultKind, FaultName, Nanos},
     workloads::{registers, siblings},
@@ -207,7 +207,7 @@ fn add_late_read(plan: &mut Plan) {
         Act::Registers(_) => registers::Act::Read.into(),
         Act::Collections(act) => act.as_read().into(),
     };
-    plan.clients.push(vec![Step {
+    plan.clients.push(vec![PlanStep {
         think_ns: end,
         act,
         ..*step

@@ -6,7 +6,9 @@
 
 use std::collections::VecDeque;
 
-use super::{LONG_TIMEOUT, Plan, Position, Shape, Step, Time, leaders::RECOVERIES_TO_START};
+use super::{
+    LONG_TIMEOUT, Plan, PlanStep, Shape, StepPosition, Time, leaders::RECOVERIES_TO_START,
+};
 use crate::{
     choices::narrow,
     simulation::{Fault, Nanos, Outage, Random},
@@ -87,7 +89,7 @@ impl Ending {
     pub fn at_crash_point(
         self,
         plan: &Plan,
-        begun: &[(Nanos, Position)],
+        begun: &[(Nanos, StepPosition)],
         point: CrashPoint,
         further: &[Aim],
     ) -> Plan {
@@ -205,7 +207,7 @@ impl Ending {
 /// The part of a plan that had begun at a file operation, the keys that it has written last, and the other requests.
 pub(super) fn cut_at(
     plan: &Plan,
-    begun: &[(Nanos, Position)],
+    begun: &[(Nanos, StepPosition)],
     point: CrashPoint,
 ) -> (Plan, Vec<u32>, SpareRequests) {
     let mut plan = plan.clone();
@@ -222,8 +224,8 @@ pub(super) fn cut_at(
 
 /// Requests that a plan's dialect can express, with values that it does not write.
 pub(super) struct SpareRequests {
-    pub(super) read: Option<Step>,
-    pub(super) writes: VecDeque<Step>,
+    pub(super) read: Option<PlanStep>,
+    pub(super) writes: VecDeque<PlanStep>,
 }
 
 impl SpareRequests {
@@ -239,7 +241,7 @@ impl SpareRequests {
         for (client, steps) in plan.clients.iter_mut().enumerate() {
             let later = steps.drain(keeps(client).min(steps.len())..);
             writes.extend(later.filter_map(|step| {
-                Some(Step {
+                Some(PlanStep {
                     act: step.act.alone()?,
                     ..step
                 })
@@ -259,7 +261,7 @@ impl SpareRequests {
 }
 
 /// The keys that these steps have written last, first those at one node.
-fn latest_keys(steps: &[Step], node: u32) -> Vec<u32> {
+fn latest_keys(steps: &[PlanStep], node: u32) -> Vec<u32> {
     let writes = steps.iter().rev().filter(|step| step.act.alone().is_some());
     let mut keys = Vec::new();
     for key in writes
@@ -279,12 +281,12 @@ fn latest_keys(steps: &[Step], node: u32) -> Vec<u32> {
 /// Adds a client that takes steps on one key from a time on, without a pause.
 pub(super) fn add_client(
     plan: &mut Plan,
-    steps: [Option<Step>; 2],
+    steps: [Option<PlanStep>; 2],
     node: u32,
     key: u32,
     mut at: Nanos,
 ) {
-    let mut steps: Vec<Step> = steps.into_iter().flatten().collect();
+    let mut steps: Vec<PlanStep> = steps.into_iter().flatten().collect();
     for step in &mut steps {
         (step.think_ns, step.node) = (std::mem::take(&mut at), node);
         step.map_keys(|_, _| key);
@@ -385,7 +387,7 @@ mod tests {
                 plan.validated().unwrap();
                 assert!(plan.faults.iter().all(|fault| fault.what.name() == kind));
                 let first = &plan.faults[0];
-                let is_late = |steps: &&Vec<Step>| {
+                let is_late = |steps: &&Vec<PlanStep>| {
                     steps.iter().map(|step| step.think_ns.0).sum::<u64>() > first.begin_ns.0
                 };
                 let late: Vec<_> = plan.clients.iter().filter(is_late).flatten().collect();

@@ -3,7 +3,7 @@
 
 use sibcheck_base::sorting::Order;
 
-use super::{Plan, Step, validation::MAX_PLAN_KEYS};
+use super::{Plan, PlanStep, validation::MAX_PLAN_KEYS};
 use crate::{choices::narrow, simulation::Nanos};
 
 /// The number of keys that may last for very few writes, and the fewest writes of later ones. By then the clients have drifted
@@ -60,7 +60,9 @@ pub(super) fn fold_keys(plan: &mut Plan, count: u32) {
 }
 
 /// All steps, in the order in which they begin if responses take no time.
-pub(super) fn in_order_of_time(clients: &mut [Vec<Step>]) -> impl Iterator<Item = &mut Step> {
+pub(super) fn in_order_of_time(
+    clients: &mut [Vec<PlanStep>],
+) -> impl Iterator<Item = &mut PlanStep> {
     let mut timed = Vec::new();
     for steps in clients {
         let mut at = Nanos::ZERO;

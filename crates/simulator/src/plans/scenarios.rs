@@ -3,7 +3,7 @@
 //! Each scenario has only faults that the bounds allow, or that its caller has inferred.
 
 use super::{
-    LONG_TIMEOUT, Plan, Shape, Step, Time,
+    LONG_TIMEOUT, Plan, PlanStep, Shape, Time,
     leaders::{RECOVERIES_TO_START, hold},
     validation::MAX_PLAN_KEYS,
 };
@@ -152,7 +152,7 @@ pub fn race_for_new_keys(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     plan.keys = (0..keys as usize).map(|at| plan.plain_key(at)).collect();
 }
 
-fn reads_and_writes(step: &mut Step) -> bool {
+fn reads_and_writes(step: &mut PlanStep) -> bool {
     let (mut reads, mut writes) = (false, false);
     step.map_keys(|key, is_write| {
         reads |= !is_write;
@@ -224,7 +224,7 @@ pub fn replace_disk(plan: &mut Plan, random: &mut Random) {
         .map(|steps| steps.split_off(steps.len() / 2));
     let mut later: Vec<_> = halves.filter(|steps| !steps.is_empty()).collect();
     plan.clients.retain(|steps| !steps.is_empty());
-    let operations = |steps: &Vec<Step>| steps.iter().map(|step| step.act.operations()).sum();
+    let operations = |steps: &Vec<PlanStep>| steps.iter().map(|step| step.act.operations()).sum();
     let operations: u32 = plan.clients.iter().map(operations).max().unwrap_or(0);
     let lost = plan.planned_length() + plan.timeout_ns.times(operations.into()) + plan.settle_ns;
     let node = narrow(random.below(plan.nodes.into()));
@@ -242,7 +242,7 @@ pub fn replace_disk(plan: &mut Plan, random: &mut Random) {
     });
     for steps in &mut later {
         // The node must take writes before it has heard from the others.
-        let is_write = |step: &Step| step.act.values().len() == 1 && step.act.operations() == 1;
+        let is_write = |step: &PlanStep| step.act.values().len() == 1 && step.act.operations() == 1;
         let first_write = steps.iter().position(is_write).unwrap_or(0);
         steps.rotate_left(first_write);
         (steps[0].think_ns, steps[0].node) = (lost + Nanos(2), node);

@@ -27,7 +27,7 @@ const SERVER_WRITES_PER_KEY: [u32; 5] = [2, 16, 4, 16, 1];
 
 /// How requests and faults are spread over a run. The default leaves all of it to chance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Schedule {
+pub struct Pacing {
     /// Whether half of the requests are reads.
     pub balanced: bool,
     /// If given, the schedule is steady, and its requests are spread over this time.
@@ -42,11 +42,11 @@ pub struct Schedule {
     pub max_down: Option<NonZeroU32>,
 }
 
-impl Schedule {
-    /// The default for [`Schedule::fault_interval`].
+impl Pacing {
+    /// The default for [`Pacing::fault_interval`].
     pub const FAULT_INTERVAL: Nanos = Nanos::from_millis(10_000);
 
-    /// The default for [`Schedule::writes_per_key`].
+    /// The default for [`Pacing::writes_per_key`].
     pub const WRITES_PER_KEY: u32 = 16;
 
     /// Draws a plan. A steady one has no faults but partitions and reordering.

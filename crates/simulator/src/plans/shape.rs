@@ -12,7 +12,7 @@ use crate::{
     },
 };
 
-use super::{Flags, Kinds, Time, as_text, workload_of};
+use super::{DataKinds, Flags, Time, as_text, workload_of};
 
 /// The bounds within which plans are drawn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +58,7 @@ pub struct Shape {
     pub bursts: bool,
     /// The kinds of keys and values that are left out.
     #[serde(with = "as_text")]
-    pub left_out: Kinds,
+    pub left_out: DataKinds,
     /// What is given instead of drawn.
     pub conditions: Conditions,
 }
@@ -142,7 +142,7 @@ impl Shape {
             groups: 1,
             faults: Self::usual_faults(store, nodes),
             bursts: false,
-            left_out: Kinds::NONE,
+            left_out: DataKinds::NONE,
             conditions: Conditions::default(),
         }
     }

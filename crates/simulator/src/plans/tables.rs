@@ -7,7 +7,7 @@ use sibcheck_stores::Key;
 
 use crate::workloads::{Schema as _, Workload, with_words, with_workload};
 
-use super::{Plan, Step};
+use super::{Plan, PlanStep};
 
 impl Plan {
     /// The plain key at a position.
@@ -42,7 +42,12 @@ impl Plan {
 
     /// Drops the keys that no step uses. If no key is left, adds a plain one.
     pub(super) fn drop_unused_keys(&mut self) {
-        let used: BTreeSet<u32> = self.clients.iter().flatten().flat_map(Step::keys).collect();
+        let used: BTreeSet<u32> = self
+            .clients
+            .iter()
+            .flatten()
+            .flat_map(PlanStep::keys)
+            .collect();
         let moves = kept(&mut self.keys, &used);
         for step in self.clients.iter_mut().flatten() {
             step.map_keys(|key, _| moves(key));

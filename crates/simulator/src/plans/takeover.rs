@@ -4,7 +4,7 @@
 //! its last write is being acknowledged, and the others get a read in every round trip until one of them must have taken over.
 
 use super::{
-    Plan, Shape, Step,
+    Plan, PlanStep, Shape,
     directed::{MAX_NODES_PER_ROUND, can_isolate, plain_plan, start_time},
     generate::MAX_HEALTHY_LATENCY,
 };
@@ -48,7 +48,7 @@ pub fn takeover_reads(shape: &Shape, seed: u64) -> Option<Plan> {
     for isolated in 0..round {
         let key = plan.add_key().unwrap_or(0);
         let mut add = |act, node, think_ns| {
-            let mut step = Step {
+            let mut step = PlanStep {
                 think_ns,
                 node,
                 key,

@@ -207,7 +207,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        plans::{Schedule, SeededChoices, Time},
+        plans::{Pacing, SeededChoices, Time},
         workloads::Dialect,
     };
 
@@ -219,9 +219,9 @@ mod tests {
             operations: 200,
             ..Shape::of_program(dialect.clone(), 3)
         };
-        let schedule = Schedule {
+        let schedule = Pacing {
             network: NetworkKind::Namespaces,
-            ..Schedule::default()
+            ..Pacing::default()
         };
         schedule.generate(&shape, &mut SeededChoices::new(seed), String::new())
     }

@@ -1,8 +1,8 @@
 //! Unusual keys and values that reveal bugs in stores, by kind.
 //!
-//! Each [`Kind`] is a family of keys or values that careless stores confuse with each other or change: texts
+//! Each [`DataKind`] is a family of keys or values that careless stores confuse with each other or change: texts
 //! with a common beginning or end, texts that look like numbers, texts with two forms in Unicode, and JSON
-//! numbers that some languages round. The first members ([`Kind::shapes`]) have all peculiarities of the
+//! numbers that some languages round. The first members ([`DataKind::shapes`]) have all peculiarities of the
 //! kind; further ones repeat them with other numbers. A plan uses only a few kinds, as in swarm testing, and
 //! several members of each, since stores fail when similar ones meet.
 
@@ -22,11 +22,11 @@ macro_rules! kinds {
     ($($variant:ident, $table:ident, $name:literal;)*) => {
         /// A kind of key or value that breaks stores.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        pub enum Kind {
+        pub enum DataKind {
             $(#[doc = $name] $variant,)*
         }
 
-        impl Kind {
+        impl DataKind {
             /// Every kind: of keys first, then of values.
             pub const ALL: [Self; [$(Self::$variant),*].len()] = [$(Self::$variant),*];
 
@@ -124,7 +124,7 @@ const SPACED: [&str; 7] = ["a b", "ab", "a b ", " a b", "a  b", "a\tb", "a\nb"];
 /// Texts that differ only as paths.
 const PATHS: [&str; 7] = ["a/b", "a", "a/", "/a", "a//b", "a/./b", "../a"];
 
-impl Kind {
+impl DataKind {
     /// The number of members, from the first on, that show all peculiarities of the kind.
     pub const fn shapes(self) -> usize {
         match self {
@@ -230,7 +230,7 @@ fn cased(at: usize) -> Option<String> {
     )
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for DataKind {
     /// Writes the kind in words, as in `empty keys`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&self.name().replace('-', " "))
@@ -239,7 +239,7 @@ impl fmt::Display for Kind {
 
 /// A set of kinds, and of requests, that are left out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Kinds(u32);
+pub struct DataKinds(u32);
 
 /// The name of compare-and-sets in a set of kinds, and their place there, behind all kinds.
 const CAS: &str = "cas";
@@ -256,22 +256,22 @@ pub struct UnknownKind {
 }
 
 fn known() -> String {
-    Kind::ALL.map(Kind::name).join(", ")
+    DataKind::ALL.map(DataKind::name).join(", ")
 }
 
-impl Kinds {
+impl DataKinds {
     /// No kind.
     pub const NONE: Self = Self(0);
     /// Every kind.
-    pub const ALL: Self = Self((1 << Kind::ALL.len()) - 1);
+    pub const ALL: Self = Self((1 << DataKind::ALL.len()) - 1);
 
     /// Adds a kind.
-    pub const fn insert(&mut self, kind: Kind) {
+    pub const fn insert(&mut self, kind: DataKind) {
         self.0 |= 1 << kind as u32;
     }
 
     /// Whether the set contains a kind.
-    pub const fn contains(self, kind: Kind) -> bool {
+    pub const fn contains(self, kind: DataKind) -> bool {
         self.0 >> kind as u32 & 1 == 1
     }
 
@@ -287,23 +287,25 @@ impl Kinds {
     }
 
     /// The kinds of a table that are not in the set.
-    pub(super) fn others_of(self, table: Table) -> Vec<Kind> {
-        let others = Kind::ALL.into_iter();
+    pub(super) fn others_of(self, table: Table) -> Vec<DataKind> {
+        let others = DataKind::ALL.into_iter();
         others
             .filter(|kind| kind.table() == table && !self.contains(*kind))
             .collect()
     }
 }
 
-impl fmt::Display for Kinds {
+impl fmt::Display for DataKinds {
     /// Writes the set as it is given on the command line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kinds = Self(self.0 & !CAS_BIT);
         let mut names = if kinds == Self::ALL {
             vec!["all"]
         } else {
-            let kinds = Kind::ALL.into_iter().filter(|kind| self.contains(*kind));
-            kinds.map(Kind::name).collect()
+            let kinds = DataKind::ALL
+                .into_iter()
+                .filter(|kind| self.contains(*kind));
+            kinds.map(DataKind::name).collect()
         };
         names.extend(self.has_cas().then_some(CAS));
         if names.is_empty() {
@@ -313,7 +315,7 @@ impl fmt::Display for Kinds {
     }
 }
 
-impl FromStr for Kinds {
+impl FromStr for DataKinds {
     type Err = UnknownKind;
 
     /// Parses names separated by commas, `all` or `none`.
@@ -323,7 +325,7 @@ impl FromStr for Kinds {
             return Ok(kinds);
         }
         for name in names.split(',') {
-            let found = Kind::ALL.into_iter().find(|kind| kind.name() == name);
+            let found = DataKind::ALL.into_iter().find(|kind| kind.name() == name);
             match (name, found) {
                 ("all", _) => kinds.0 |= Self::ALL.0,
                 (CAS, _) => kinds = kinds.and_cas(),
@@ -352,12 +354,12 @@ const MAX_KINDS: u64 = 3;
 /// Replaces the plain keys and values of a new plan by unusual ones, or leaves them. `always` makes every
 /// plan unusual. With consecutive seeds the kinds take turns, so that few runs cover many. O(values · log
 /// values).
-pub(super) fn draw(plan: &mut Plan, left_out: Kinds, always: bool, choices: &mut impl Choices) {
+pub(super) fn draw(plan: &mut Plan, left_out: DataKinds, always: bool, choices: &mut impl Choices) {
     let mut left_out = left_out;
     if with_workload!(plan.workload(), W => W::COMPARES_VALUES) {
         // Some languages treat these as equal to other values.
-        left_out.insert(Kind::Booleans);
-        left_out.insert(Kind::WholeFloats);
+        left_out.insert(DataKind::Booleans);
+        left_out.insert(DataKind::WholeFloats);
     }
     let mut keys = Deck::draw(&left_out.others_of(Table::Keys), WILD_KEYS, always, choices);
     let kinds = left_out.others_of(Table::Values);
@@ -420,12 +422,12 @@ fn by_time(plan: &Plan) -> Vec<usize> {
 /// The kinds that one table of a plan draws from. Each has the first member to use and the number of members
 /// used so far.
 #[derive(Default)]
-struct Deck(Vec<(Kind, usize, usize)>);
+struct Deck(Vec<(DataKind, usize, usize)>);
 
 impl Deck {
     /// Draws the kinds for one table of a plan. Only `some` of `of_all` plans get any, unless `always`.
     fn draw(
-        kinds: &[Kind],
+        kinds: &[DataKind],
         (some, of_all): (u64, u64),
         always: bool,
         choices: &mut impl Choices,
@@ -455,7 +457,7 @@ impl Deck {
         deck
     }
 
-    fn add(&mut self, kinds: &[Kind], at: u64, choices: &mut impl Choices) {
+    fn add(&mut self, kinds: &[DataKind], at: u64, choices: &mut impl Choices) {
         let at = usize::try_from(at).unwrap_or(usize::MAX);
         if let Some(&kind) = kinds.get(at)
             && self.0.iter().all(|(other, ..)| *other != kind)
@@ -498,7 +500,7 @@ mod tests {
 
     #[test]
     fn the_members_of_a_kind_all_differ_and_are_of_their_table() {
-        for kind in Kind::ALL {
+        for kind in DataKind::ALL {
             let members: Vec<Json> = (0..100).map_while(|at| kind.member(at)).collect();
             assert!(members.len() >= kind.shapes(), "{kind}");
             let texts: BTreeSet<String> = members.iter().map(ToString::to_string).collect();
@@ -507,7 +509,7 @@ mod tests {
             assert!(texts_only || kind.table() == Table::Values, "{kind}");
         }
         let bytes = |text: &str| text.to_owned().into_bytes();
-        let twins = [0, 1].map(|at| Kind::UnicodeKeys.member(at).unwrap());
+        let twins = [0, 1].map(|at| DataKind::UnicodeKeys.member(at).unwrap());
         assert_eq!(twins[0].as_str().map(bytes), Some(bytes("caf\u{e9}")));
         assert_eq!(twins[1].as_str().map(bytes), Some(bytes("cafe\u{301}")));
     }
@@ -522,9 +524,12 @@ mod tests {
             "cas",
             "all,cas",
         ] {
-            assert_eq!(text.parse::<Kinds>().unwrap().to_string(), text);
+            assert_eq!(text.parse::<DataKinds>().unwrap().to_string(), text);
         }
-        let odd = "empty-keys,odd".parse::<Kinds>().unwrap_err().to_string();
+        let odd = "empty-keys,odd"
+            .parse::<DataKinds>()
+            .unwrap_err()
+            .to_string();
         assert!(odd.starts_with("there is no kind \"odd\""), "{odd}");
     }
 
@@ -549,7 +554,7 @@ mod tests {
         for program in [None, Some(Dialect::Vc)] {
             shape.program = program;
             let all_plain = Shape {
-                left_out: Kinds::ALL,
+                left_out: DataKinds::ALL,
                 ..shape.clone()
             };
             let (mut drawn, mut plain) = (BTreeSet::new(), 0_u64);
@@ -561,7 +566,7 @@ mod tests {
                 drawn.append(&mut entries(&wild));
             }
             assert!((RUNS / 4..RUNS / 2).contains(&plain), "{plain}");
-            for kind in Kind::ALL {
+            for kind in DataKind::ALL {
                 for at in 0..kind.shapes() {
                     let member = kind.member(at).unwrap().to_string();
                     let is_key = kind.table() == Table::Keys;
@@ -573,15 +578,15 @@ mod tests {
 
     #[test]
     fn what_is_left_out_is_not_drawn() {
-        for kind in Kind::ALL {
-            let mut left_out = Kinds::ALL;
+        for kind in DataKind::ALL {
+            let mut left_out = DataKinds::ALL;
             left_out.0 ^= 1 << kind as u32;
             let shape = Shape {
                 left_out,
                 ..Shape::new(Store::DOTTED)
             };
             let all_plain = Shape {
-                left_out: Kinds::ALL,
+                left_out: DataKinds::ALL,
                 ..shape.clone()
             };
             let members: BTreeSet<(bool, String)> = (0..200)

@@ -23,7 +23,7 @@ use super::Difference;
 
 /// A conformance case.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Case {
+pub struct ConformanceCase {
     /// The store that `sibcheck replay` checks with this case; `None` when it is for programs only.
     pub store: Option<Store>,
     /// How long the whole case may take.
@@ -44,7 +44,7 @@ pub struct CaseError {
     pub what: String,
 }
 
-impl Case {
+impl ConformanceCase {
     /// Parses a case.
     ///
     /// # Errors
@@ -116,16 +116,16 @@ mod tests {
 
     #[test]
     fn a_case_names_its_store_or_none() {
-        let case = Case::parse(TEXT).unwrap();
+        let case = ConformanceCase::parse(TEXT).unwrap();
         let expected = (Some(Store::DOTTED), 5_000);
         assert_eq!((case.store, case.timeout_ms), expected);
-        let case = Case::parse(&TEXT.replace("dotted", "none")).unwrap();
+        let case = ConformanceCase::parse(&TEXT.replace("dotted", "none")).unwrap();
         assert_eq!(case.store, None);
     }
 
     #[test]
     fn errors_in_a_case_are_reported_with_their_line() {
-        let message = |text: &str| Case::parse(text).unwrap_err().to_string();
+        let message = |text: &str| ConformanceCase::parse(text).unwrap_err().to_string();
         assert!(message("IN {}\nOUT {").starts_with("line 2: OUT needs"));
         assert!(message("IN {}").contains("would check nothing"));
         assert!(message("STORE x").starts_with("line 1: there is no store"));

@@ -17,12 +17,12 @@ use similar::{
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Difference {
     /// By destination, in the order of their names.
-    pub destinations: Vec<(String, Vec<Compared>)>,
+    pub destinations: Vec<(String, Vec<LineComparison>)>,
 }
 
 /// A line, or an expected line and the actual one in its place.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Compared {
+pub enum LineComparison {
     /// The line is as expected.
     Same(Json),
     /// The actual line differs from the expected one.
@@ -80,7 +80,7 @@ impl Difference {
     /// Returns how many lines are as expected.
     pub fn same(&self) -> usize {
         self.lines()
-            .filter(|(_, line)| matches!(line, Compared::Same(_)))
+            .filter(|(_, line)| matches!(line, LineComparison::Same(_)))
             .count()
     }
 
@@ -89,15 +89,15 @@ impl Difference {
         self.lines().count() - self.same()
     }
 
-    fn lines(&self) -> impl Iterator<Item = (&str, &Compared)> {
+    fn lines(&self) -> impl Iterator<Item = (&str, &LineComparison)> {
         self.destinations
             .iter()
             .flat_map(|(name, lines)| lines.iter().map(move |line| (name.as_str(), line)))
     }
 
-    fn first(&self) -> Option<(&str, &Compared)> {
+    fn first(&self) -> Option<(&str, &LineComparison)> {
         self.lines()
-            .find(|(_, line)| !matches!(line, Compared::Same(_)))
+            .find(|(_, line)| !matches!(line, LineComparison::Same(_)))
     }
 }
 
@@ -106,16 +106,16 @@ impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let first = self.first().map(|(to, line)| (Outside(to), line));
         match first {
-            None | Some((_, Compared::Same(_))) => write!(f, "no difference"),
-            Some((to, Compared::Other { expected, got, .. })) => {
+            None | Some((_, LineComparison::Same(_))) => write!(f, "no difference"),
+            Some((to, LineComparison::Other { expected, got, .. })) => {
                 let (expected, got) = (Outside(expected), Outside(got));
                 write!(f, "to {to}: expected {expected}, got {got}")
             }
-            Some((to, Compared::Missing(expected))) => {
+            Some((to, LineComparison::Missing(expected))) => {
                 let expected = Outside(expected);
                 write!(f, "to {to}: expected {expected}, got nothing")
             }
-            Some((to, Compared::Unexpected(got))) => {
+            Some((to, LineComparison::Unexpected(got))) => {
                 write!(f, "to {to}: {} came before what was expected", Outside(got))
             }
         }
@@ -161,7 +161,7 @@ impl PartialEq<ExpectedLine<'_>> for Actual<'_> {
     }
 }
 
-fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
+fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<LineComparison> {
     let mut steps = Replace::new(Capture::new());
     let Ok(()) = lcs::diff(&mut steps, expected, 0..expected.len(), got, 0..got.len());
     let mut lines = Vec::new();
@@ -172,7 +172,7 @@ fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
             lines.extend(
                 expected_run
                     .iter()
-                    .map(|line| Compared::Same(line.0.clone())),
+                    .map(|line| LineComparison::Same(line.0.clone())),
             );
             continue;
         }
@@ -180,20 +180,20 @@ fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
         let pairs = expected_run.iter().zip(actual_run);
         lines.extend(pairs.map(|(expected, got)| mismatch(expected.0, got.0)));
         let missing = expected_run.iter().skip(actual_run.len());
-        lines.extend(missing.map(|line| Compared::Missing(line.0.clone())));
+        lines.extend(missing.map(|line| LineComparison::Missing(line.0.clone())));
         let extra = actual_run.iter().skip(expected_run.len());
-        lines.extend(extra.map(|line| Compared::Unexpected(line.0.clone())));
+        lines.extend(extra.map(|line| LineComparison::Unexpected(line.0.clone())));
     }
     // Output after the last expected line is allowed.
-    let expected = |line: &Compared| !matches!(line, Compared::Unexpected(_));
+    let expected = |line: &LineComparison| !matches!(line, LineComparison::Unexpected(_));
     lines.truncate(lines.iter().rposition(expected).map_or(0, |last| last + 1));
     lines
 }
 
-fn mismatch(expected: &Json, got: &Json) -> Compared {
+fn mismatch(expected: &Json, got: &Json) -> LineComparison {
     let mut fields = Vec::new();
     compare(Some(expected), Some(got), String::new(), &mut fields);
-    Compared::Other {
+    LineComparison::Other {
         expected: expected.clone(),
         got: got.clone(),
         fields,
@@ -244,10 +244,10 @@ mod tests {
         Difference::new(expected, got)
             .lines()
             .map(|(_, line)| match line {
-                Compared::Same(_) => '=',
-                Compared::Other { .. } => '~',
-                Compared::Missing(_) => '-',
-                Compared::Unexpected(_) => '+',
+                LineComparison::Same(_) => '=',
+                LineComparison::Other { .. } => '~',
+                LineComparison::Missing(_) => '-',
+                LineComparison::Unexpected(_) => '+',
             })
             .collect()
     }
@@ -279,7 +279,7 @@ mod tests {
         let expected = [json!({"dest": "c1", "body": {"a/b": [1, {"x": 1}], "same": 0}})];
         let got = [json!({"dest": "c1", "body": {"a/b": [2, {}], "same": 0, "new": null}})];
         let difference = Difference::new(&expected, &got);
-        let Some((_, Compared::Other { fields, .. })) = difference.first() else {
+        let Some((_, LineComparison::Other { fields, .. })) = difference.first() else {
             panic!("{difference}");
         };
         let actual: Vec<_> = fields

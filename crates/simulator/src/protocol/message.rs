@@ -19,14 +19,14 @@ pub struct Envelope {
 /// A line that is not a message.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("{what}")]
-pub struct Malformed {
+pub struct MalformedMessage {
     /// What is wrong with the line.
     pub what: String,
     /// The sender and the id of the malformed message, if the line has both, so that the error can be reported.
     pub reply_to: Option<(String, Json)>,
 }
 
-impl Malformed {
+impl MalformedMessage {
     /// Creates an error that cannot be reported to any sender.
     pub fn unanswerable(what: impl Into<String>) -> Self {
         Self {
@@ -48,8 +48,8 @@ impl Envelope {
     }
 
     /// Creates an error for this message, which is reported to its sender if it expects a response.
-    pub fn malformed(&self, what: impl Into<String>) -> Malformed {
-        Malformed {
+    pub fn malformed(&self, what: impl Into<String>) -> MalformedMessage {
+        MalformedMessage {
             what: what.into(),
             reply_to: self.msg_id().map(|id| (self.src.clone(), id.clone())),
         }
@@ -83,12 +83,12 @@ pub fn error_body(code: ErrorCode, text: &str) -> Map<String, Json> {
 /// # Errors
 ///
 /// When the line is not one JSON object with `src`, `dest` and `body`.
-pub fn parse_line(line: &[u8]) -> Result<Envelope, Malformed> {
+pub fn parse_line(line: &[u8]) -> Result<Envelope, MalformedMessage> {
     let json: Json = serde_json::from_slice(line).map_err(|error| {
-        Malformed::unanswerable(format!("not one JSON object: {}", Outside(error)))
+        MalformedMessage::unanswerable(format!("not one JSON object: {}", Outside(error)))
     })?;
     let Json::Object(mut object) = json else {
-        return Err(Malformed::unanswerable("not a JSON object"));
+        return Err(MalformedMessage::unanswerable("not a JSON object"));
     };
     let src = object.remove("src");
     let body = object.remove("body");
@@ -96,7 +96,7 @@ pub fn parse_line(line: &[u8]) -> Result<Envelope, Malformed> {
         let id = body.as_ref()?.get("msg_id").filter(|id| !id.is_null())?;
         Some((src.to_owned(), id.clone()))
     });
-    let malformed = |what: &str| Malformed {
+    let malformed = |what: &str| MalformedMessage {
         what: what.to_owned(),
         reply_to: reply_to.clone(),
     };

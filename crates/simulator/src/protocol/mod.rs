@@ -10,11 +10,11 @@ mod message;
 mod template;
 
 #[cfg(feature = "programs")]
-pub use conformance::{Case, CaseError};
+pub use conformance::{CaseError, ConformanceCase};
 #[cfg(feature = "programs")]
-pub use difference::{Compared, Difference, FieldDifference};
+pub use difference::{Difference, FieldDifference, LineComparison};
 pub use error_code::ErrorCode;
-pub use message::{Envelope, Malformed, error_body, object, parse_line};
+pub use message::{Envelope, MalformedMessage, error_body, object, parse_line};
 pub use template::{Pointer, StatusSchema, Template, kind};
 
 pub(crate) use message::message_type;

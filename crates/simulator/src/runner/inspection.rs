@@ -10,7 +10,7 @@ use sibcheck_checkers::history::{OpId, Status};
 use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
 use crate::{
     nodes::{Nodes, Output, PeerNetwork},
-    plans::{Step, Time},
+    plans::{PlanStep, Time},
     simulation::{Address, Nanos},
     workloads::{Channels, Clients, Inspection, ReplicaObserver, Workload},
 };
@@ -106,7 +106,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     }
 
     /// Reads the key of a step at its node. Returns the read if it succeeded at once.
-    fn read_directly(&mut self, inspector: usize, step: &Step, read: W::Act) -> Option<OpId> {
+    fn read_directly(&mut self, inspector: usize, step: &PlanStep, read: W::Act) -> Option<OpId> {
         if self.clients[inspector].pending.is_some()
             || !self.simulation.is_running(step.node)
             || self.nodes_have_failed()
@@ -131,7 +131,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     fn invoke_directly(
         &mut self,
         client: usize,
-        step: &Step,
+        step: &PlanStep,
         act: W::Act,
     ) -> (OpId, Option<usize>) {
         let call = self.next_call(client, step.key);

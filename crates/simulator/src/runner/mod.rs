@@ -35,7 +35,7 @@ use self::{
     internal_faults::InternalFaults,
 };
 use crate::{
-    facts::{Counts, Fact},
+    facts::{Fact, OrderedCounts},
     nodes::{
         Capabilities, InProcess, NodeFault, NodeStatistics, Nodes, Output, Serves, StoreUnderTest,
         TraceFormat,
@@ -59,7 +59,7 @@ const MAX_BACKOFF_FACTOR: u32 = 16;
 
 /// The result of one run. The object is siblings, unless another one is named.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Recorded<A: Object = Action> {
+pub struct RecordedRun<A: Object = Action> {
     /// The clients' operations and their results, including final reads.
     pub history: History<A>,
     /// Everything else that was recorded.
@@ -90,7 +90,7 @@ pub struct Run {
     /// When the last planned operation ended, and with it all faults.
     pub healed: Nanos,
     /// What happened that the history does not show.
-    pub facts: Counts<Fact>,
+    pub facts: OrderedCounts<Fact>,
     /// How often the clients reached their corner cases, and the nodes used their mechanisms, by name.
     pub situations: Vec<(&'static str, u64)>,
     /// The load on the nodes.
@@ -98,7 +98,7 @@ pub struct Run {
 }
 
 /// Runs a plan on the given nodes.
-pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W::Object> {
+pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> RecordedRun<W::Object> {
     let mut runner = Runner::new(plan, nodes);
     runner.run();
     runner.finish().0
@@ -123,7 +123,7 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
     store: StoreUnderTest,
     plan: &Plan,
     traced: bool,
-) -> (Recorded<W::Object>, String) {
+) -> (RecordedRun<W::Object>, String) {
     let nodes = &mut built_in::<W, N>(store, plan);
     if traced {
         if plan.operations() <= MAX_OPERATIONS_WITH_STATES {
@@ -139,7 +139,7 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
 pub fn explore_store<W: Workload, N: Serves<W>>(
     store: StoreUnderTest,
     plan: &Plan,
-) -> (Recorded<W::Object>, Behaviours) {
+) -> (RecordedRun<W::Object>, Behaviours) {
     let nodes = &mut built_in::<W, N>(store, plan);
     let (recorded, trace) = drive_recorded(plan, nodes);
     (recorded, trace.behaviours(plan.nodes, nodes))
@@ -152,7 +152,7 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,
     until: Nanos,
-) -> Recorded<W::Object> {
+) -> RecordedRun<W::Object> {
     let mut runner = Runner::new(plan, nodes);
     runner.until = Some(until);
     runner.run();
@@ -163,7 +163,7 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
 pub fn drive_traced<W: Workload, N: Nodes<W> + TraceFormat<N::Message>>(
     plan: &Plan,
     nodes: &mut N,
-) -> (Recorded<W::Object>, String) {
+) -> (RecordedRun<W::Object>, String) {
     let (recorded, trace) = drive_recorded(plan, nodes);
     let history = &recorded.history;
     let text = trace.text((&history.clients, &history.nodes), nodes);
@@ -174,7 +174,7 @@ pub fn drive_traced<W: Workload, N: Nodes<W> + TraceFormat<N::Message>>(
 pub fn drive_recorded<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,
-) -> (Recorded<W::Object>, Trace<N::Message>) {
+) -> (RecordedRun<W::Object>, Trace<N::Message>) {
     let mut runner = Runner::new(plan, nodes);
     runner.simulation.record();
     runner.run();
@@ -464,7 +464,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.begin_stage();
     }
 
-    fn finish(mut self) -> (Recorded<W::Object>, Trace<N::Message>) {
+    fn finish(mut self) -> (RecordedRun<W::Object>, Trace<N::Message>) {
         let mut cut_short = None;
         if self.stage != RunStage::Done {
             // A failed node, a violation or the limit has ended the run before its last final read.
@@ -513,7 +513,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.check_recovery(&mut run);
         let history = self.history;
         (
-            Recorded { history, run },
+            RecordedRun { history, run },
             Trace(self.simulation.take_trace()),
         )
     }

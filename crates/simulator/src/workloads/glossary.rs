@@ -9,7 +9,7 @@ pub(super) fn response_type(kind: &str) -> String {
 }
 
 /// A field of a message: its name, its type and its meaning.
-pub type Field = (String, &'static str, String);
+pub type FieldDoc = (String, &'static str, String);
 
 /// The meaning of a field that holds the key.
 pub(super) const KEY: &str = "the key";
@@ -19,8 +19,8 @@ pub(super) const CLOCK: &str = "clock";
 /// Describes a request and its response.
 pub(super) fn exchange(
     request: &Template,
-    response: impl IntoIterator<Item = Field>,
-) -> [(String, Vec<Field>); 2] {
+    response: impl IntoIterator<Item = FieldDoc>,
+) -> [(String, Vec<FieldDoc>); 2] {
     let kind = request.kind();
     [
         (kind.to_owned(), request_fields(request)),
@@ -29,7 +29,7 @@ pub(super) fn exchange(
 }
 
 /// Describes the fields of a request.
-fn request_fields(template: &Template) -> Vec<Field> {
+fn request_fields(template: &Template) -> Vec<FieldDoc> {
     let describe = |(name, json): (&String, &Json)| {
         let Some(placeholder) = json.as_str().and_then(Placeholder::of) else {
             return (name.clone(), "constant", format!("always `{json}`"));
@@ -63,7 +63,7 @@ pub(super) fn response_field(
     pointer: Option<&Pointer>,
     form: &'static str,
     meaning: &str,
-) -> Option<Field> {
+) -> Option<FieldDoc> {
     let name = pointer?.path();
     let note = if pointer?.is_optional() {
         "; may be missing"

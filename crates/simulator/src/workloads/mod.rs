@@ -33,7 +33,7 @@ pub use codec::{Codec, Request};
 pub use collections::Collections;
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
-pub use glossary::Field;
+pub use glossary::FieldDoc;
 pub use inspection::{Channels, Inspection};
 pub use membership::MembershipSchema;
 pub use registers::Registers;
@@ -178,7 +178,7 @@ pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
     fn members(&self) -> Option<&MembershipSchema>;
 
     /// Returns the messages with their fields, for the documentation.
-    fn messages(&self) -> Vec<(String, Vec<Field>)>;
+    fn messages(&self) -> Vec<(String, Vec<FieldDoc>)>;
 
     /// Returns the name of `act` if the dialect does not support it.
     fn lacks(&self, act: A) -> Option<&'static str>;

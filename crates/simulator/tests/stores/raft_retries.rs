@@ -2,13 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use sibcheck_built_in::{AnyRecorded, run_store};
+use sibcheck_built_in::{AnyRecordedRun, run_store};
 use sibcheck_checkers::{Invariant, Object, Outcome, transactions::from_calls};
 use sibcheck_simulator::{
     facts::Fact,
     nodes::{InProcess, SimulatedRegionNode},
     plans::{Plan, SeededChoices, Shape, generate},
-    runner::{Recorded, drive},
+    runner::{RecordedRun, drive},
     workloads::Registers,
 };
 use sibcheck_stores::{Base, Store};
@@ -18,20 +18,20 @@ fn plan(shape: &Shape, seed: u64) -> Plan {
 }
 
 /// The outcome of a run, and the invariants that it violates.
-fn check_run<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invariant>) {
+fn check_run<A: Object>(plan: &Plan, recorded: &RecordedRun<A>) -> (Outcome, Vec<Invariant>) {
     let verdict = A::check(&recorded.history, plan.promise()).unwrap();
     let violated = verdict.violations.iter().map(|found| found.invariant);
     (verdict.outcome, violated.collect())
 }
 
 fn run(store: Store, plan: &Plan) -> (Outcome, Vec<Invariant>) {
-    let (AnyRecorded::Transactions(Recorded { history, run }), _) =
+    let (AnyRecordedRun::Transactions(RecordedRun { history, run }), _) =
         run_store(store.into(), plan, false)
     else {
         unreachable!("{store} takes transactions");
     };
     let history = from_calls(&history, None, false).unwrap();
-    check_run(plan, &Recorded { history, run })
+    check_run(plan, &RecordedRun { history, run })
 }
 
 #[test]

@@ -20,7 +20,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers::{display, numbers::make_numbers_exact};
 use sibcheck_simulator::{
-    plans::{Kind, Table},
+    plans::{DataKind, Table},
     protocol::ErrorCode,
     with_words,
     workloads::{Codec, Request, Workload},
@@ -35,7 +35,7 @@ use super::{Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnsupportedKind {
     /// The kind.
-    pub kind: Kind,
+    pub kind: DataKind,
     /// The result, in a few words.
     pub how: String,
 }
@@ -59,7 +59,7 @@ pub struct UnknownRequest {
 /// The parts of its dialect's schema that a program accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Vocabulary {
-    /// The kinds of keys and values that it does not accept, in the order of [`Kind::ALL`]; all kinds, if it
+    /// The kinds of keys and values that it does not accept, in the order of [`DataKind::ALL`]; all kinds, if it
     /// does not even accept plain ones.
     pub not_taken: Vec<UnsupportedKind>,
     /// The request that it does not support, if any: compare-and-set.
@@ -109,7 +109,7 @@ impl Prober {
         schema: &W::Words,
         should_continue: impl Fn() -> bool,
     ) -> Vocabulary {
-        let shapes = Kind::ALL.into_iter().flat_map(shapes);
+        let shapes = DataKind::ALL.into_iter().flat_map(shapes);
         let mut values = vec![W::plain_value(0, true)];
         values
             .extend(shapes.filter_map(|(table, shape)| (table == Table::Values).then_some(shape)));
@@ -121,7 +121,7 @@ impl Prober {
         let mut kept_types = vec![discriminant(&values[0])];
         let has_number_keys = W::plain_key(0).as_str().parse::<u64>().is_ok();
         let mut rejects_text_keys = false;
-        for kind in Kind::ALL {
+        for kind in DataKind::ALL {
             if rejects_text_keys && kind.table() == Table::Keys {
                 let how = "is a text, like a key that broke the node".to_owned();
                 vocabulary.not_taken.push(UnsupportedKind { kind, how });
@@ -153,7 +153,7 @@ impl Prober {
                         skip_reason = Some(OUT_OF_TIME.to_owned());
                     } else if !is_usable {
                         // This is the plainest key that is no number.
-                        rejects_text_keys |= has_number_keys && kind == Kind::AffixedKeys;
+                        rejects_text_keys |= has_number_keys && kind == DataKind::AffixedKeys;
                         client = None;
                         self.end();
                     }
@@ -211,7 +211,7 @@ impl Prober {
     }
 }
 
-fn shapes(kind: Kind) -> impl Iterator<Item = (Table, Json)> {
+fn shapes(kind: DataKind) -> impl Iterator<Item = (Table, Json)> {
     (0..kind.shapes()).filter_map(move |at| Some((kind.table(), kind.member(at)?)))
 }
 
@@ -291,7 +291,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     fn try_kind(
         &mut self,
         cluster: &mut ProbeCluster,
-        kind: Kind,
+        kind: DataKind,
         kept_types: &mut Vec<Discriminant<Json>>,
     ) -> Result<(Option<String>, bool), ProbeError> {
         let mut first_problem = None;

@@ -24,8 +24,8 @@ use sibcheck_checkers::{Claim, collections::Call};
 use sibcheck_stores::{Key, Store};
 
 use super::{
-    Expected, Guarantee, InvariantName, LocalhostPorts, LogPattern, Machine, NetworkKind, Plan,
-    PlanError, Setup, Step, Time, by_name,
+    ExpectedVerdict, Guarantee, InvariantName, LocalhostPorts, LogPattern, Machine, NetworkKind,
+    Plan, PlanError, PlanStep, Setup, Time, by_name,
     machine::REVISION,
     validation::{MAX_PLAN_KEYS, check},
     workload_of,
@@ -70,9 +70,9 @@ struct StoredPlan<A, K = Vec<Key>, V = Vec<Json>> {
     timeout_ns: Nanos,
     anti_entropy_ns: Nanos,
     settle_ns: Nanos,
-    clients: Vec<Vec<Step<A>>>,
+    clients: Vec<Vec<PlanStep<A>>>,
     faults: Vec<Fault>,
-    expect: Option<Expected>,
+    expect: Option<ExpectedVerdict>,
     violated: Option<InvariantName>,
 }
 
@@ -255,13 +255,13 @@ impl<A, K, V> StoredPlan<A, K, V> {
         values: Vec<Json>,
         convert: impl Fn(A) -> Act,
     ) -> Result<Plan, PlanError> {
-        let step = |step: Step<A>| Step {
+        let step = |step: PlanStep<A>| PlanStep {
             think_ns: step.think_ns,
             node: step.node,
             key: step.key,
             act: convert(step.act),
         };
-        let steps = |steps: Vec<Step<A>>| steps.into_iter().map(step).collect();
+        let steps = |steps: Vec<PlanStep<A>>| steps.into_iter().map(step).collect();
         let mut plan = Plan {
             store: self.store,
             setup: Setup::default(),
@@ -395,7 +395,7 @@ fn number_values(plan: &mut Plan) {
 fn expand_transactions(plan: &mut Plan) {
     let messages = plan.transactions().map(|options| options.messages);
     if messages != Some(Messages::Execute)
-        || plan.clients.iter().flatten().any(Step::is_transaction)
+        || plan.clients.iter().flatten().any(PlanStep::is_transaction)
     {
         return;
     }

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Position,
+    StepPosition,
     script::{TimedLine, TimedScript},
 };
 use crate::{
@@ -34,7 +34,7 @@ fn act(line: &mut TimedLine) -> Option<&mut collections::Act> {
 /// Replaces a script by the excerpt that a seed selects. Returns `None` unless that has fewer operations.
 pub(super) fn excerpt(
     script: &mut TimedScript,
-    evidence: &BTreeSet<Position>,
+    evidence: &BTreeSet<StepPosition>,
     seed: u64,
 ) -> Option<()> {
     let random = &mut Random::new(seed, Purpose::Shape);

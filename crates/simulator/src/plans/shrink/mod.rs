@@ -45,16 +45,16 @@ use self::{
 use super::{NetworkKind, Plan, Time, faults::loses_too_many_disks};
 
 /// The position of a step in a plan: its client, and its index among the client's steps.
-pub type Position = (usize, usize);
+pub type StepPosition = (usize, usize);
 
 /// What a failed run shows about its plan. Any of it may be missing; it only reduces the number of
 /// tries.
 #[derive(Clone, Debug, Default)]
 pub struct ShrinkHints {
     /// When the client began and ended each step.
-    pub times: BTreeMap<Position, (Nanos, Nanos)>,
+    pub times: BTreeMap<StepPosition, (Nanos, Nanos)>,
     /// Sets of steps that may be enough for the failure, the smallest first.
-    pub suspects: Vec<BTreeSet<Position>>,
+    pub suspects: Vec<BTreeSet<StepPosition>>,
     /// The positions of faults that affected nothing.
     pub idle: BTreeSet<usize>,
 }
@@ -454,7 +454,7 @@ fn digest(plan: &Plan) -> u64 {
 
 /// The result of shrinking.
 #[derive(Clone, Debug)]
-pub struct Shrunk {
+pub struct ShrinkResult {
     /// The smallest plan that still fails.
     pub plan: Plan,
     /// How many plans were tried.
@@ -470,7 +470,7 @@ fn shrink(
     hints: &ShrinkHints,
     mut fails: impl FnMut(&Plan) -> Option<ShrinkHints>,
     mut go_on: impl FnMut(u64) -> bool,
-) -> Shrunk {
+) -> ShrinkResult {
     let mut tries = 0;
     let mut shrinker = Shrinker::on(network, failing, hints);
     while go_on(tries) {
@@ -482,7 +482,7 @@ fn shrink(
             shrinker.accept(&hints);
         }
     }
-    Shrunk {
+    ShrinkResult {
         plan: shrinker.best,
         tries,
     }

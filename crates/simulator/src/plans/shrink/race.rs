@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Position,
+    StepPosition,
     script::{TimedLine, TimedScript},
 };
 use crate::{plans::Plan, workloads::Dialect};
@@ -27,7 +27,7 @@ pub(super) fn seeds(plan: &Plan) -> std::ops::Range<u64> {
 /// Keeps the evidence and, for odd seeds, the writes to its keys that overlap it. Returns `None` unless that halves the script.
 pub(super) fn isolate(
     script: &mut TimedScript,
-    evidence: &BTreeSet<Position>,
+    evidence: &BTreeSet<StepPosition>,
     seed: u64,
 ) -> Option<()> {
     let mut proof = script.lines.clone();

@@ -11,7 +11,7 @@ use sibcheck_base::sorting::Order;
 
 use crate::simulation::{Latency, Nanos, Random};
 
-use super::super::{Act, Plan, Step, Time};
+use super::super::{Act, Plan, PlanStep, Time};
 use super::ShrinkHints;
 
 /// An operation of a script.
@@ -24,7 +24,7 @@ pub(super) struct TimedLine {
     /// The client. The numbers may have gaps.
     pub(super) client: usize,
     /// The step; its think time is ignored.
-    pub(super) step: Step,
+    pub(super) step: PlanStep,
     /// The position of the step in the plan that the script was made from.
     pub(super) origin: (usize, usize),
 }
@@ -123,7 +123,7 @@ impl TimedScript {
         let mut lines: Vec<&TimedLine> = self.lines.iter().collect();
         lines.order_by_key(|line| line.at);
         let mut places: BTreeMap<usize, usize> = BTreeMap::new();
-        let mut clients: Vec<(Nanos, Vec<Step>)> = Vec::new();
+        let mut clients: Vec<(Nanos, Vec<PlanStep>)> = Vec::new();
         for line in lines {
             let place = *places.entry(line.client).or_insert_with(|| {
                 clients.push((Nanos::ZERO, Vec::new()));
@@ -132,7 +132,7 @@ impl TimedScript {
             let (free, steps) = &mut clients[place];
             let think_ns = line.at.since(*free);
             *free = *free + think_ns + line.took;
-            steps.push(Step {
+            steps.push(PlanStep {
                 think_ns,
                 ..line.step.clone()
             });

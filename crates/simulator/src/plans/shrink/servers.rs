@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Position,
+    StepPosition,
     script::{TimedLine, TimedScript},
 };
 use crate::{
@@ -103,7 +103,7 @@ impl Excerpt {
     pub(super) fn apply(
         self,
         script: &mut TimedScript,
-        evidence: &BTreeSet<Position>,
+        evidence: &BTreeSet<StepPosition>,
     ) -> Option<()> {
         let before = script.lines.len();
         self.select(&mut script.lines, evidence)?;
@@ -165,7 +165,7 @@ impl Excerpt {
     }
 
     /// Keeps the evidence, and the latest writes to its keys that began before its last operation.
-    fn select(self, lines: &mut Vec<TimedLine>, evidence: &BTreeSet<Position>) -> Option<()> {
+    fn select(self, lines: &mut Vec<TimedLine>, evidence: &BTreeSet<StepPosition>) -> Option<()> {
         let is_evidence = |line: &TimedLine| evidence.contains(&line.origin);
         let last = lines.iter().rposition(is_evidence)?;
         let of_evidence = lines.iter().filter(|line| is_evidence(line));
@@ -179,7 +179,7 @@ impl Excerpt {
                 && !line.step.act.values().is_empty()
                 && line.step.keys().iter().any(|key| keys.contains(key))
         });
-        let writes: Vec<Position> = writes
+        let writes: Vec<StepPosition> = writes
             .take(self.earlier_writes)
             .map(|line| line.origin)
             .collect();
@@ -193,7 +193,7 @@ mod tests {
     use super::super::{ShrinkHints, shrink};
     use super::*;
     use crate::{
-        plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape},
+        plans::{NetworkKind, Pacing, Plan, SeededChoices, Shape},
         simulation::FaultName,
         workloads::Dialect,
     };
@@ -205,9 +205,9 @@ mod tests {
             time: Time::Virtual,
             ..Shape::of_program(Dialect::LinKv, 3)
         };
-        let schedule = Schedule {
+        let schedule = Pacing {
             network: NetworkKind::Namespaces,
-            ..Schedule::default()
+            ..Pacing::default()
         };
         let plan = schedule.generate(&shape, &mut SeededChoices::new(1), String::new());
         let hints = ShrinkHints {
@@ -237,9 +237,9 @@ mod tests {
             operations: 400,
             ..Shape::of_program(Dialect::LinKv, 3)
         };
-        let schedule = Schedule {
+        let schedule = Pacing {
             network: NetworkKind::Namespaces,
-            ..Schedule::default()
+            ..Pacing::default()
         };
         let plan = schedule.generate(&shape, &mut SeededChoices::new(1), String::new());
         let fault = plan.faults[2].clone();

@@ -14,7 +14,7 @@ use crate::{
         message_type,
     },
     workloads::{
-        DialectError, Field, MembershipSchema,
+        DialectError, FieldDoc, MembershipSchema,
         glossary::{exchange, response_field},
     },
 };
@@ -288,7 +288,7 @@ impl Description {
     }
 
     /// Returns the messages with their fields.
-    pub(super) fn messages(&self) -> Vec<(String, Vec<Field>)> {
+    pub(super) fn messages(&self) -> Vec<(String, Vec<FieldDoc>)> {
         let requests = spec(self.object).requests.iter();
         let requests =
             requests.filter_map(|standard| Some((standard, self.call_schema(standard.call)?)));

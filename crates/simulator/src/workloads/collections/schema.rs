@@ -16,7 +16,7 @@ use super::{
 use crate::{
     protocol::{message_type, object},
     workloads::{
-        DialectError, Field, MembershipSchema, Topology, Workload, glossary::response_type,
+        DialectError, FieldDoc, MembershipSchema, Topology, Workload, glossary::response_type,
     },
 };
 
@@ -190,7 +190,7 @@ impl crate::workloads::Schema<Act> for Schema {
         self.description.as_ref()?.members.as_ref()
     }
 
-    fn messages(&self) -> Vec<(String, Vec<Field>)> {
+    fn messages(&self) -> Vec<(String, Vec<FieldDoc>)> {
         if let Some(description) = &self.description {
             return description.messages();
         }

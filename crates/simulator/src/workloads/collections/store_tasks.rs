@@ -9,7 +9,7 @@ use sibcheck_checkers::numbers::make_numbers_exact;
 use super::{Reply, txn::Messages};
 use crate::{
     protocol::{ErrorCode, object},
-    workloads::Field,
+    workloads::FieldDoc,
 };
 
 /// The types of these requests.
@@ -359,7 +359,7 @@ const REGIONS: &[MessageDoc] = &[
 ];
 
 /// The messages of a dialect. Those that combine tasks list only what they add to `store-occ` or `transactions`.
-pub(super) fn documentation(messages: Messages) -> Vec<(String, Vec<Field>)> {
+pub(super) fn documentation(messages: Messages) -> Vec<(String, Vec<FieldDoc>)> {
     let added = [&REGIONS[4..], &[("mvcc_gc", &[]), ("mvcc_gc_ok", &[])]].concat();
     let all = match messages {
         Messages::Occ => OCC.to_vec(),

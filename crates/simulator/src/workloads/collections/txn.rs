@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 };
 
 use super::micro_ops::{MAX_TXN_LENGTH, Verb};
-use crate::{protocol::object, workloads::Field};
+use crate::{protocol::object, workloads::FieldDoc};
 
 /// The messages of a dialect of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray)]
@@ -265,7 +265,7 @@ impl TransactionOptions {
         })
     }
 
-    pub(super) fn documentation(self) -> Vec<(String, Vec<Field>)> {
+    pub(super) fn documentation(self) -> Vec<(String, Vec<FieldDoc>)> {
         let request = match self.messages {
             Messages::ListAppend => {
                 "micro-operations, done in this order: [\"r\", key, null] or [\"append\", key, element]"

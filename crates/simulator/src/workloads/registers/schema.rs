@@ -10,7 +10,7 @@ use crate::{
         Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template, message_type,
     },
     workloads::{
-        self, DialectError, Field, MembershipSchema,
+        self, DialectError, FieldDoc, MembershipSchema,
         glossary::{KEY, exchange, response_field, response_type},
     },
 };
@@ -263,7 +263,7 @@ impl workloads::Schema<Act> for Schema {
         self.members.as_ref()
     }
 
-    fn messages(&self) -> Vec<(String, Vec<Field>)> {
+    fn messages(&self) -> Vec<(String, Vec<FieldDoc>)> {
         let value = response_field(
             Some(&self.read.value),
             "any JSON",

@@ -5,11 +5,11 @@ use serde_json::Value as Json;
 use super::{Contexts, Schema, WriteSchema};
 use crate::{
     protocol::Pointer,
-    workloads::glossary::{CLOCK, Field, exchange, response_field},
+    workloads::glossary::{CLOCK, FieldDoc, exchange, response_field},
 };
 
 /// Returns the messages of a dialect, each with its fields.
-pub(super) fn messages(schema: &Schema) -> Vec<(String, Vec<Field>)> {
+pub(super) fn messages(schema: &Schema) -> Vec<(String, Vec<FieldDoc>)> {
     let mut messages = Vec::new();
     let writes = [
         Some(&schema.write),
@@ -23,7 +23,7 @@ pub(super) fn messages(schema: &Schema) -> Vec<(String, Vec<Field>)> {
     messages
 }
 
-fn write_response_fields(write: &WriteSchema) -> Vec<Field> {
+fn write_response_fields(write: &WriteSchema) -> Vec<FieldDoc> {
     let list = |values: &[Json]| {
         let values: Vec<_> = values.iter().map(|value| format!("`{value}`")).collect();
         values.join(", ")
@@ -46,7 +46,7 @@ fn write_response_fields(write: &WriteSchema) -> Vec<Field> {
     parts.into_iter().flatten().collect()
 }
 
-fn read_response_fields(schema: &Schema) -> Vec<Field> {
+fn read_response_fields(schema: &Schema) -> Vec<FieldDoc> {
     let read = &schema.read;
     let list = read.values.path();
     let item = |pointer: Option<&Pointer>, form, meaning: &str| {

@@ -10,7 +10,7 @@ use sibcheck_clocks::ClockForm;
 use super::{Act, glossary, validation};
 use crate::{
     protocol::{Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template},
-    workloads::{self, DialectError, Field, MembershipSchema, glossary::response_type},
+    workloads::{self, DialectError, FieldDoc, MembershipSchema, glossary::response_type},
 };
 
 /// The name of the dialect that extends `dvv`.
@@ -278,7 +278,7 @@ impl workloads::Schema<Act> for Schema {
         self.members.as_ref()
     }
 
-    fn messages(&self) -> Vec<(String, Vec<Field>)> {
+    fn messages(&self) -> Vec<(String, Vec<FieldDoc>)> {
         glossary::messages(self)
     }
 
