@@ -109,7 +109,7 @@ fn check_demands(
 ) -> Result<(), Failure> {
     let mut demands = demands(subject.dialect(), shape);
     if let (AnySchema::Registers(schema), true) =
-        (subject.dialect().words(), shape.left_out.has_cas())
+        (subject.dialect().schema(), shape.left_out.has_cas())
     {
         let schema = schema.without_cas();
         let is_cas = |step: &PlanStep| matches!(step.act, Act::Registers(act) if schema.lacks(act).is_some());

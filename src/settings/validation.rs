@@ -7,7 +7,7 @@ use sibcheck_process::Namespaces;
 use sibcheck_simulator::{
     plans::{Shape, Time},
     simulation::FaultName,
-    with_words,
+    with_schema,
     workloads::{AnySchema, Dialect, Schema as _, WorkloadName, siblings::Contexts},
 };
 use sibcheck_stores::Store;
@@ -16,12 +16,12 @@ use super::{ClaimOrLevel, SettingsError, options::Options, refuse};
 
 /// Whether a dialect can tell a node to leave its cluster.
 pub(super) fn has_membership(dialect: &Dialect) -> bool {
-    with_words!(dialect.words(), W, schema => schema.members().is_some())
+    with_schema!(dialect.schema(), W, schema => schema.members().is_some())
 }
 
 /// Whether unusual keys and values are sent in a dialect.
 pub(super) fn has_free_values(dialect: &Dialect) -> bool {
-    with_words!(dialect.words(), W, schema => schema.sends_anything())
+    with_schema!(dialect.schema(), W, schema => schema.sends_anything())
 }
 
 /// Checks the options against the bounds that follow from them.
@@ -221,7 +221,7 @@ fn validate_dialect(
     );
     if shape.conditions.mixes_contexts {
         refuse!(
-            !matches!(dialect.words(), AnySchema::Siblings(schema) if schema.contexts() == Contexts::Carried),
+            !matches!(dialect.schema(), AnySchema::Siblings(schema) if schema.contexts() == Contexts::Carried),
             "--mix-contexts: clients of the dialect {name} pass no contexts back; leave it out"
         );
         refuse!(

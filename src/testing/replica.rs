@@ -9,8 +9,8 @@ use sibcheck_simulator::{
     nodes::Serves,
     plans::Plan,
     workloads::{
-        Request, Siblings,
-        siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, TaggedValue},
+        ClientRequest, Siblings,
+        siblings::{ClientBehaviour, Context, RecordedValues, Reply, SiblingPayload, TaggedValue},
     },
 };
 use sibcheck_stores::{Effect, EffectsOf, Key, RequestId, Setting, StoreNode};
@@ -53,7 +53,7 @@ pub(super) struct GossipNode<R> {
 #[derive(Debug)]
 pub(super) struct ReplicaRequest {
     key: Key,
-    ask: Ask,
+    payload: SiblingPayload,
 }
 
 /// The answer of a replica.
@@ -123,16 +123,16 @@ impl<R: Replica> StoreNode for GossipNode<R> {
         _: &mut dyn FnMut() -> u64,
         effects: &mut EffectsOf<Self>,
     ) {
-        let ReplicaRequest { key, ask } = request;
-        let answer = match ask {
-            Ask::Read => {
+        let ReplicaRequest { key, payload } = request;
+        let answer = match payload {
+            SiblingPayload::Read => {
                 let (values, context) = self.replica.read(key.as_str());
                 match serde_json::to_value(context) {
                     Ok(context) => ReplicaAnswer::Values(values, context),
                     Err(_) => ReplicaAnswer::Refused,
                 }
             }
-            Ask::Write { value, context, .. } => self.write(&key, value, context),
+            SiblingPayload::Write { value, context, .. } => self.write(&key, value, context),
         };
         if matches!(answer, ReplicaAnswer::Written) {
             effects.push(Effect::Persist((), self.replica.clone()));
@@ -171,14 +171,14 @@ impl<R: Replica> Serves<Siblings> for GossipNode<R> {
         }
     }
 
-    fn asked(request: Request<Siblings>) -> ReplicaRequest {
+    fn store_request(request: ClientRequest<Siblings>) -> ReplicaRequest {
         ReplicaRequest {
             key: request.key,
-            ask: request.ask,
+            payload: request.payload,
         }
     }
 
-    fn answered(Recorder(values): &mut Recorder, answer: ReplicaAnswer) -> Reply {
+    fn client_reply(Recorder(values): &mut Recorder, answer: ReplicaAnswer) -> Reply {
         match answer {
             ReplicaAnswer::Refused => Reply::Refused,
             ReplicaAnswer::Written => Reply::Written {

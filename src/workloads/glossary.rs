@@ -7,7 +7,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_simulator::{
-    with_words,
+    with_schema,
     workloads::{Dialect, FieldDoc, Schema as _},
 };
 
@@ -47,7 +47,7 @@ pub fn messages(dialect: &Dialect) -> String {
 
 /// Each request of a dialect, followed by its response.
 fn messages_of(dialect: &Dialect) -> Vec<MessageSchema> {
-    with_words!(dialect.words(), W, words => words.messages())
+    with_schema!(dialect.schema(), W, schema => schema.messages())
 }
 
 fn write_dialect(out: &mut String, dialect: &Dialect, earlier: &[Dialect]) -> fmt::Result {

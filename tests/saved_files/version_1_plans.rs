@@ -122,7 +122,7 @@ fn a_run_without_end_is_ended_and_undecided() {
     let checked_run = checked(Store::DOTTED, &again(&plan));
     let history = &checked_run.history;
     let events = checked_run.record.cut_short.unwrap();
-    assert!(events >= plan.most_events());
+    assert!(events >= plan.max_events());
     assert!(events < 10_000_000);
     assert_eq!(history.verdict().outcome, Outcome::Unknown);
     let why = history.why(&history.verdict().unknown[0]);

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
     plans::Plan,
     runner::Shortfall,
     simulation::{FaultName, Traffic},
-    with_words,
+    with_schema,
     workloads::Schema as _,
 };
 use sibcheck_stores::Load;
@@ -147,7 +147,7 @@ impl Tally {
         self.load.add(&record.load);
         let vacuous = |invariant| {
             plan.program.as_ref().is_some_and(
-                |dialect| with_words!(dialect.words(), W, words => words.cannot_break(invariant)),
+                |dialect| with_schema!(dialect.schema(), W, schema => schema.cannot_break(invariant)),
             )
         };
         for (invariant, count) in history.exercised() {

@@ -99,7 +99,7 @@ impl UncheckedInvariants {
 /// Why sibling preservation was not checked of a store without contexts, or how to require it.
 #[cfg(feature = "command-line")]
 pub(super) fn sibling_remedy(result: &SubjectResult) -> Option<&'static str> {
-    let AnySchema::Siblings(schema) = result.shape.program.as_ref()?.words() else {
+    let AnySchema::Siblings(schema) = result.shape.program.as_ref()?.schema() else {
         return None;
     };
     let arose = |situation: Situation| result.tally.situations.count(situation.name()) > 0;

@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     facts::Fact,
     plans::fewest_runs,
     simulation::FaultName,
-    with_words, with_workload,
+    with_schema, with_workload,
     workloads::{Schema as _, Workload},
 };
 
@@ -78,7 +78,7 @@ pub fn weaknesses(result: &SubjectResult) -> Vec<String> {
         ));
     }
     let mut wanted = match &shape.program {
-        Some(dialect) => with_words!(dialect.words(), W, words => {
+        Some(dialect) => with_schema!(dialect.schema(), W, words => {
             let fewer = shape.left_out.has_cas().then(|| words.without_cas());
             <W as Workload>::wanted(Some(fewer.as_ref().unwrap_or(words)), shape.nodes)
         }),

@@ -6,7 +6,7 @@
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{STRATA, Shape, Time, fewest_runs},
-    with_words,
+    with_schema,
     workloads::Schema as _,
 };
 
@@ -56,7 +56,7 @@ impl Sizes {
             Self::Servers
         } else if !dialect.has_shared_state() {
             Self::Stateless
-        } else if !with_words!(dialect.words(), W, schema => schema.has_keys()) {
+        } else if !with_schema!(dialect.schema(), W, schema => schema.has_keys()) {
             Self::OneObject
         } else if shape.time != Time::Real && has_rivals {
             Self::Contended

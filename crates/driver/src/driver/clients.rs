@@ -1,15 +1,15 @@
 //! Converts between the operations of clients and their messages.
 
 use serde_json::json;
-use sibcheck_simulator::workloads::{Codec as _, Request, Workload};
+use sibcheck_simulator::workloads::{ClientRequest, Codec as _, Workload};
 
 use super::{External, Packet, SentRequest, Wire, parse};
 use crate::big_integers::to_text;
 
 impl<W: Workload> External<'_, W> {
     /// Records a request, and returns its message.
-    pub(super) fn encode_request(&mut self, request: &Request<W>) -> Packet {
-        let (mut body, context) = self.codec.ask(request);
+    pub(super) fn encode_request(&mut self, request: &ClientRequest<W>) -> Packet {
+        let (mut body, context) = self.codec.encode(request);
         let client = request.identity;
         let by_msg_id = self.by_msg_id.entry(client).or_default();
         by_msg_id.push(request.id);
@@ -54,7 +54,7 @@ impl<W: Workload> External<'_, W> {
             return None;
         }
         let context = &self.requests.get(&request)?.context;
-        match self.codec.understand(context, &body) {
+        match self.codec.decode(context, &body) {
             Ok(reply) => Some((request, reply)),
             Err(why) => {
                 self.fail_response(node, request, &body, &why);

@@ -80,7 +80,7 @@ impl<W: Workload> External<'_, W> {
             }
             FaultRequest::Act(name) if self.internal.offered.contains(&(node, name.to_owned())) => {
                 self.record_fault(node, format!("was asked for the action {}", Outside(name)));
-                self.internal.events.push(FaultEvent::Asked);
+                self.internal.events.push(FaultEvent::ActionRequested);
                 self.internal
                     .requested
                     .insert(self.operator_requests + 1, name.to_owned());

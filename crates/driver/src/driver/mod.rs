@@ -115,7 +115,7 @@ struct SentRequest<Q> {
 pub struct External<'p, W: Workload> {
     program: &'p Program,
     tolerated: &'p ProtocolObservations,
-    schema: &'p W::Words,
+    schema: &'p W::Schema,
     names: Vec<Actor>,
     /// The nodes, in the order of their names.
     members: Vec<Member>,
@@ -123,10 +123,10 @@ pub struct External<'p, W: Workload> {
     transport: Transport,
     /// The number of nodes until they are started, then 0.
     unstarted: u32,
-    codec: W::Speaker<'p>,
+    codec: W::Codec<'p>,
     folder: PathBuf,
     /// The requests by id.
-    requests: BTreeMap<u32, SentRequest<<W::Speaker<'p> as Codec<'p, W>>::Question>>,
+    requests: BTreeMap<u32, SentRequest<<W::Codec<'p> as Codec<'p, W>>::RequestContext>>,
     /// The requests of each client by their `msg_id`, which counts from 1 for each client as in Maelstrom.
     by_msg_id: BTreeMap<u32, Vec<u32>>,
     /// The client and `msg_id` of each request whose response has reached the client.
@@ -197,7 +197,7 @@ impl<'p, W: Workload> External<'p, W> {
     /// `folder`.
     pub fn new(
         program: &'p Program,
-        schema: &'p W::Words,
+        schema: &'p W::Schema,
         tolerated: &'p ProtocolObservations,
         plan: &'p Plan,
         folder: PathBuf,
@@ -208,7 +208,7 @@ impl<'p, W: Workload> External<'p, W> {
             program,
             tolerated,
             schema,
-            codec: W::Speaker::new(schema, &names, plan.clients.len(), &plan.values),
+            codec: W::Codec::new(schema, &names, plan.clients.len(), &plan.values),
             names,
             transport: Transport::Pipes,
             members: (0..nodes).map(|_| Member::default()).collect(),
@@ -257,8 +257,8 @@ impl<'p, W: Workload> External<'p, W> {
     }
 
     /// True when a node has sent a clock or a context that cannot be interpreted.
-    pub fn heard_opaque(&self) -> bool {
-        self.codec.heard_opaque()
+    pub fn has_seen_opaque_clock(&self) -> bool {
+        self.codec.has_seen_opaque_clock()
     }
 
     /// The parts of the nodes' behaviour that could not be bound to virtual time.

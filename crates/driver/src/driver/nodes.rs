@@ -10,7 +10,7 @@ use sibcheck_simulator::{
         Output, PeerNetwork, Processes, Progress, TraceFormat, Usage,
     },
     simulation::{Address, Death, Nanos, Packets, Transition},
-    workloads::{Codec as _, Request, Schema as _, Workload},
+    workloads::{ClientRequest, Codec as _, Schema as _, Workload},
 };
 
 use super::{External, Packet, Wire, failures, transport::Transport, virtual_time::VirtualTime};
@@ -60,7 +60,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn request(&mut self, request: Request<W>) -> Packet {
+    fn request(&mut self, request: ClientRequest<W>) -> Packet {
         self.stop_if_too_slow();
         self.encode_request(&request)
     }

@@ -388,7 +388,7 @@ impl<W: Workload> External<'_, W> {
     fn check_types(&mut self, node: u32, body: &Body, frame: &Frame) {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
         let value_field = self.codec.value_field().unwrap_or("value").to_owned();
-        let siblings = match self.program.dialect.words() {
+        let siblings = match self.program.dialect.schema() {
             AnySchema::Siblings(schema) => Some(schema),
             _ => None,
         };

@@ -15,8 +15,8 @@ use sibcheck_process::{ExternalError, Idle, Launch, Process, StdoutLine, now};
 use sibcheck_simulator::{
     plans::Machine,
     simulation::Nanos,
-    with_words,
-    workloads::{Codec, Dialect, Request, Schema as _, Topology, Workload},
+    with_schema,
+    workloads::{ClientRequest, Codec, Dialect, Schema as _, Topology, Workload},
 };
 
 use crate::services::Services;
@@ -77,7 +77,7 @@ pub(crate) fn observe_isolated(
     nodes: u32,
 ) -> Result<Observation, String> {
     let folder = program.folder.join("timers");
-    let found = with_words!(program.dialect.words(), W, schema => {
+    let found = with_schema!(program.dialect.schema(), W, schema => {
         observe::<W>(program, machine, schema, nodes, &folder, true)
     });
     // The folder is useful only after a failure, and nothing here counts as one.
@@ -124,7 +124,7 @@ pub(crate) fn observe_in_real_time(
     nodes: u32,
 ) -> Option<Observation> {
     let folder = program.folder.join("timers");
-    let found = with_words!(program.dialect.words(), W, schema => observe::<W>(program, machine, schema, nodes, &folder, false));
+    let found = with_schema!(program.dialect.schema(), W, schema => observe::<W>(program, machine, schema, nodes, &folder, false));
     let _ = remove_folder(&folder);
     found.unwrap_or(Some(Observation::NONE))
 }
@@ -242,7 +242,7 @@ fn exchange(
 fn observe<W: Workload>(
     program: &Program,
     machine: &Machine,
-    schema: &W::Words,
+    schema: &W::Schema,
     nodes: u32,
     folder: &std::path::Path,
     is_virtual: bool,
@@ -255,7 +255,7 @@ fn observe<W: Workload>(
     let status = StatusWriter::new(None, is_virtual);
     status.on_spawn(name.as_str(), folder.join("stderr"));
     let values = [W::plain_value(0, true)];
-    let mut codec = W::Speaker::new(schema, &names, 1, &values);
+    let mut codec = W::Codec::new(schema, &names, 1, &values);
     let mut pending = Vec::new();
     let init = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": names});
     let mut requests = vec![(INITIATOR, init)];
@@ -268,16 +268,16 @@ fn observe<W: Workload>(
         ids: MessageIds::new(&program.dialect, false),
     };
     for (at, id) in (0..KEYS).zip(2_u32..) {
-        let Some((_, ask)) = codec.trial(0, u64::from(id)).into_iter().next() else {
+        let Some((_, payload)) = codec.probe_requests(0, u64::from(id)).into_iter().next() else {
             return Ok(None);
         };
-        let (mut body, context) = codec.ask(&Request {
+        let (mut body, context) = codec.encode(&ClientRequest {
             id,
             client: CLIENT.into(),
             identity: 0,
             node: 0,
             key: W::plain_key(at),
-            ask,
+            payload,
         });
         body.insert("msg_id".into(), id.into());
         pending.push((u64::from(id), context));
@@ -287,9 +287,9 @@ fn observe<W: Workload>(
         for body in lines.iter().flat_map(client_responses) {
             let reply_to = parse::id(&body, "in_reply_to");
             let answered = pending.iter().position(|(id, context)| {
-                let reply = codec.understand(context, &body);
+                let reply = codec.decode(context, &body);
                 reply_to.is_none_or(|reply_to| reply_to == *id)
-                    && reply.is_ok_and(|reply| W::Speaker::came(reply).is_some())
+                    && reply.is_ok_and(|reply| W::Codec::probe_result(reply).is_some())
             });
             answered.map(|answered| pending.swap_remove(answered));
         }

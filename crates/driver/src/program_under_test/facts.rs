@@ -80,7 +80,7 @@ impl ProgramFacts {
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
-            has_opaque_clock: nodes.heard_opaque(),
+            has_opaque_clock: nodes.has_seen_opaque_clock(),
             uses_services: nodes.used_services(),
             first_error: nodes.first_error.clone(),
             leaks: nodes.leaks().cloned().unwrap_or_default(),

@@ -49,7 +49,7 @@ use sibcheck_simulator::{
     plans::{LocalhostPorts, Machine, NetworkKind, Pacing, Plan, Time},
     runner,
     simulation::Nanos,
-    with_words,
+    with_schema,
     workloads::Workload,
 };
 
@@ -256,8 +256,8 @@ impl ProgramUnderTest {
         stats: &mut ProgramFacts,
     ) -> Result<ObservedRun, RunError> {
         let folder = self.program.folder.join(format!("run-{number}"));
-        let schema = self.program.dialect.words();
-        let run = |quiet_period, stats: &mut ProgramFacts| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
+        let schema = self.program.dialect.schema();
+        let run = |quiet_period, stats: &mut ProgramFacts| with_schema!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
         let observed = run(None, stats)?;
         // Nodes that converge after a silent wait do have timers, which fired before it.
         if purpose == Purpose::Search && has_converged(&observed.run) {
@@ -281,7 +281,7 @@ impl ProgramUnderTest {
     /// Creates the folder and the network of a run's nodes.
     fn create_nodes<'p, W: Workload>(
         &'p self,
-        schema: &'p W::Words,
+        schema: &'p W::Schema,
         plan: &'p Plan,
         folder: &Path,
         tolerated: &'p ProtocolObservations,
@@ -339,7 +339,7 @@ impl ProgramUnderTest {
 
     fn run_as<W: Workload>(
         &self,
-        schema: &W::Words,
+        schema: &W::Schema,
         plan: &Plan,
         (purpose, quiet_period): (Purpose, Option<Nanos>),
         (folder, stats): (PathBuf, &mut ProgramFacts),

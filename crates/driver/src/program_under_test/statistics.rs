@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use sibcheck_base::{outside::Outside, registry::lock};
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
-    with_words,
+    with_schema,
     workloads::{Dialect, Schema as _},
 };
 
@@ -55,7 +55,7 @@ impl ProgramUnderTest {
     /// each.
     pub fn not_exercised(&self, nodes: u32) -> Vec<String> {
         let opaque = self.with_stats(|stats| stats.has_opaque_clock);
-        with_words!(self.program.dialect.words(), W, schema => schema.not_exercised(nodes, opaque))
+        with_schema!(self.program.dialect.schema(), W, schema => schema.not_exercised(nodes, opaque))
     }
 
     /// The number of messages that were delivered to nodes in all runs.

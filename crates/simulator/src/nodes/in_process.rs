@@ -13,7 +13,7 @@ use sibcheck_stores::{
 use crate::{
     plans::Plan,
     simulation::{Address, Death, Disk, FaultRules, Nanos, NodeClock, Purpose, Random},
-    workloads::{Request, Workload},
+    workloads::{ClientRequest, Workload},
 };
 
 use super::{
@@ -25,7 +25,7 @@ use super::{
 #[derive(Clone, Debug)]
 pub enum Packet<W: Workload, A, M> {
     /// A request from a client.
-    Request(Request<W>),
+    Request(ClientRequest<W>),
     /// A response to a client.
     Answer {
         /// The id of the request.
@@ -274,7 +274,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         self.now = now;
     }
 
-    fn request(&mut self, request: Request<W>) -> Self::Message {
+    fn request(&mut self, request: ClientRequest<W>) -> Self::Message {
         Packet::Request(request)
     }
 
@@ -289,7 +289,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         let Packet::Answer { to, answer } = message else {
             return None;
         };
-        Some((to, N::answered(&mut self.recorder, answer)))
+        Some((to, N::client_reply(&mut self.recorder, answer)))
     }
 
     fn deliver(
@@ -320,7 +320,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
                 let store_request = if self.clients_retry {
                     N::retryable_request(request)
                 } else {
-                    N::asked(request)
+                    N::store_request(request)
                 };
                 store.request(id.into(), store_request, &mut wall_ns, &mut self.effects);
             }

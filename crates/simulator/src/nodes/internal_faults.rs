@@ -1,4 +1,4 @@
-//! What the runner and the nodes tell each other about internal faults.
+//! What the runner and the nodes exchange about internal faults.
 
 use sibcheck_base::disk_error::DiskError;
 
@@ -13,7 +13,7 @@ pub enum FaultRequest<'a> {
     Repair,
     /// Before its next start, this number chooses a bit of its files that is flipped.
     Corrupt(u64),
-    /// It is asked for the action with this name.
+    /// It gets a request for the action with this name.
     Act(&'a str),
 }
 
@@ -24,8 +24,8 @@ pub enum FaultEvent {
     Struck,
     /// The bit was flipped.
     Flipped,
-    /// The node was asked for the action.
-    Asked,
+    /// The node got the request for the action.
+    ActionRequested,
     /// The process that got the error has ended, and is to be restarted.
     Exited,
     /// A process that was started on damaged files has ended, and the node stays down.

@@ -27,7 +27,7 @@ use sibcheck_stores::{Change, Load};
 use crate::{
     facts::{Fact, OrderedCounts},
     simulation::{Address, Death, FaultRules, Nanos},
-    workloads::{Request, Siblings, Workload},
+    workloads::{ClientRequest, Siblings, Workload},
 };
 
 /// An action that a node requests.
@@ -138,7 +138,7 @@ pub trait Nodes<W: Workload = Siblings> {
     fn set_time(&mut self, now: Nanos);
 
     /// Encodes a client's request.
-    fn request(&mut self, request: Request<W>) -> Self::Message;
+    fn request(&mut self, request: ClientRequest<W>) -> Self::Message;
 
     /// The request id of a message, if it is a client's request.
     fn request_id(&self, message: &Self::Message) -> Option<u32>;

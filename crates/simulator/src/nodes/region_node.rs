@@ -17,7 +17,7 @@ use super::{
 use crate::{
     plans::Plan,
     simulation::Nanos,
-    workloads::{Collections, Registers, Request, collections, registers},
+    workloads::{ClientRequest, Collections, Registers, collections, registers},
 };
 
 /// A [`RegionNode`]. Rust cannot tell a type of another crate from those that serve registers by the blanket implementation.
@@ -101,8 +101,8 @@ impl Serves<Registers> for SimulatedRegionNode {
         registers::Behaviour::default()
     }
 
-    fn asked(request: Request<Registers>) -> regions::ClientRequest {
-        regions::ClientRequest::Register(RegisterRequest::new(request.key, request.ask))
+    fn store_request(request: ClientRequest<Registers>) -> regions::ClientRequest {
+        regions::ClientRequest::Register(RegisterRequest::new(request.key, request.payload))
     }
 
     fn behaviour_with_retries(_: u32) -> registers::Behaviour {
@@ -112,11 +112,11 @@ impl Serves<Registers> for SimulatedRegionNode {
         }
     }
 
-    fn retryable_request(request: Request<Registers>) -> regions::ClientRequest {
+    fn retryable_request(request: ClientRequest<Registers>) -> regions::ClientRequest {
         regions::ClientRequest::Register(numbered_request(request))
     }
 
-    fn answered((): &mut (), response: Response) -> registers::Reply {
+    fn client_reply((): &mut (), response: Response) -> registers::Reply {
         register_reply(response.into())
     }
 }
@@ -134,8 +134,8 @@ impl Serves<Collections> for SimulatedRegionNode {
         Model::Transactions
     }
 
-    fn asked(request: Request<Collections>) -> regions::ClientRequest {
-        let body = &request.ask.argument;
+    fn store_request(request: ClientRequest<Collections>) -> regions::ClientRequest {
+        let body = &request.payload.argument;
         let keyed = |operations: &Json| {
             let parts = operations.as_array().into_iter().flatten();
             RegisterAct::Transaction(
@@ -170,7 +170,7 @@ impl Serves<Collections> for SimulatedRegionNode {
         })
     }
 
-    fn answered(is_mixed: &mut bool, response: Response) -> collections::Reply {
+    fn client_reply(is_mixed: &mut bool, response: Response) -> collections::Reply {
         match response {
             Response::Register(ServedResponse { answer, basis }) if *is_mixed => {
                 collections::Reply::Answered(match answer {

@@ -13,8 +13,10 @@ use sibcheck_stores::{
 use crate::{
     plans::Plan,
     workloads::{
-        Registers, Request, Siblings, Workload, collections, registers,
-        siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, Reports, TaggedValue},
+        ClientRequest, Registers, Siblings, Workload, collections, registers,
+        siblings::{
+            ClientBehaviour, Context, RecordedValues, Reply, Reports, SiblingPayload, TaggedValue,
+        },
     },
 };
 
@@ -30,7 +32,7 @@ pub trait Serves<W: Workload>: StoreNode {
     fn behaviour(nodes: u32) -> W::Behaviour;
 
     /// Converts a client's request to the store's type.
-    fn asked(request: Request<W>) -> Self::Request;
+    fn store_request(request: ClientRequest<W>) -> Self::Request;
 
     /// The client profile for clients that retry a request after a timeout.
     fn behaviour_with_retries(nodes: u32) -> W::Behaviour {
@@ -38,12 +40,12 @@ pub trait Serves<W: Workload>: StoreNode {
     }
 
     /// Converts the request of a client that retries, so that the store can deduplicate it.
-    fn retryable_request(request: Request<W>) -> Self::Request {
-        Self::asked(request)
+    fn retryable_request(request: ClientRequest<W>) -> Self::Request {
+        Self::store_request(request)
     }
 
     /// Converts the store's response to the clients' type.
-    fn answered(recorder: &mut Self::Recorder, answer: Self::Answer) -> W::Reply;
+    fn client_reply(recorder: &mut Self::Recorder, answer: Self::Answer) -> W::Reply;
 
     /// The node's state for diagrams, by part.
     fn state_for_diagrams(&self, _recorder: &Self::Recorder) -> Vec<(String, String)> {
@@ -84,13 +86,16 @@ where
         }
     }
 
-    fn asked(request: Request<Siblings>) -> SiblingRequest<TaggedValue> {
-        let Request {
-            client, key, ask, ..
+    fn store_request(request: ClientRequest<Siblings>) -> SiblingRequest<TaggedValue> {
+        let ClientRequest {
+            client,
+            key,
+            payload,
+            ..
         } = request;
-        match ask {
-            Ask::Read => SiblingRequest::Get { key, quorum: None },
-            Ask::Write { value, context, .. } => SiblingRequest::Put {
+        match payload {
+            SiblingPayload::Read => SiblingRequest::Get { key, quorum: None },
+            SiblingPayload::Write { value, context, .. } => SiblingRequest::Put {
                 client,
                 key,
                 parents: match context {
@@ -120,7 +125,7 @@ where
         state
     }
 
-    fn answered(recorder: &mut SiblingRecorder, answer: Self::Answer) -> Reply {
+    fn client_reply(recorder: &mut SiblingRecorder, answer: Self::Answer) -> Reply {
         let SiblingRecorder { reports, values } = recorder;
         match answer {
             SiblingAnswer::Refused(_) => Reply::Refused,
@@ -161,8 +166,8 @@ where
         registers::Behaviour::default()
     }
 
-    fn asked(request: Request<Registers>) -> RegisterRequest {
-        RegisterRequest::new(request.key, request.ask)
+    fn store_request(request: ClientRequest<Registers>) -> RegisterRequest {
+        RegisterRequest::new(request.key, request.payload)
     }
 
     fn behaviour_with_retries(_: u32) -> registers::Behaviour {
@@ -172,26 +177,26 @@ where
         }
     }
 
-    fn retryable_request(request: Request<Registers>) -> RegisterRequest {
+    fn retryable_request(request: ClientRequest<Registers>) -> RegisterRequest {
         numbered_request(request)
     }
 
-    fn answered((): &mut (), answer: N::Answer) -> registers::Reply {
+    fn client_reply((): &mut (), answer: N::Answer) -> registers::Reply {
         register_reply(answer.into())
     }
 }
 
 /// The request of a client that retries, which numbers its writes.
-pub(super) fn numbered_request(request: Request<Registers>) -> RegisterRequest {
+pub(super) fn numbered_request(request: ClientRequest<Registers>) -> RegisterRequest {
     // The operations of a run are numbered in the order in which they begin.
     let numbered = NumberedWrite {
         client: request.client.as_str().to_owned(),
         number: request.id.into(),
     };
-    let is_write = request.ask != RegisterAct::Read;
+    let is_write = request.payload != RegisterAct::Read;
     RegisterRequest {
         numbered: is_write.then_some(numbered),
-        ..RegisterRequest::new(request.key, request.ask)
+        ..RegisterRequest::new(request.key, request.payload)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::{
     nodes::Serves,
     plans::Plan,
     workloads::{
-        Collections, Request,
+        ClientRequest, Collections,
         collections::{Reply, TransactionOptions},
     },
 };
@@ -28,8 +28,8 @@ impl Serves<Collections> for TransactionStore {
         Model::Transactions
     }
 
-    fn asked(request: Request<Collections>) -> Vec<TransactionMicroOp> {
-        let operations = request.ask.argument.as_array().into_iter().flatten();
+    fn store_request(request: ClientRequest<Collections>) -> Vec<TransactionMicroOp> {
+        let operations = request.payload.argument.as_array().into_iter().flatten();
         let step = |operation: &Json| {
             let value = (operation["op"] != "get").then(|| operation["value"].clone());
             (operation["key"].as_str().unwrap_or_default().into(), value)
@@ -37,7 +37,7 @@ impl Serves<Collections> for TransactionStore {
         operations.map(step).collect()
     }
 
-    fn answered(has_lists: &mut bool, response: TransactionResponse) -> Reply {
+    fn client_reply(has_lists: &mut bool, response: TransactionResponse) -> Reply {
         let result = |mut values: Vec<Json>| {
             if *has_lists {
                 values.into()

@@ -105,7 +105,7 @@ impl<W: Workload> Group<W> {
     pub(super) fn draw(
         (stratum, balanced): (Stratum, bool),
         shape: &Shape,
-        words: Option<&W::Words>,
+        schema: Option<&W::Schema>,
         choices: &mut impl Choices,
     ) -> Self {
         let mut drawing = W::Drawing::draw(choices);
@@ -127,8 +127,8 @@ impl<W: Workload> Group<W> {
             drawing.balance();
             style.passing_on_percent = 0;
         }
-        if let Some(words) = words {
-            drawing.restrict_to(words, shape.claim);
+        if let Some(schema) = schema {
+            drawing.restrict_to(schema, shape.claim);
         }
         match (shape.recovery, shape.period) {
             (Some(recovery), _) => style.stretch_over_leaders(recovery),

@@ -13,7 +13,7 @@ use sibcheck_checkers::{
 
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
-    workloads::{Act, Acts, Dialect, Schema, Script, Topology, Workload, with_words},
+    workloads::{Act, Acts, Dialect, Schema, Script, Topology, Workload, with_schema},
 };
 
 use super::{
@@ -113,7 +113,7 @@ fn timed<A: Acts + Into<Act>>(script: &Script<A>, nodes: u32, slot: Nanos) -> Ve
 
 /// The plan of a script.
 fn plan<W: Workload>(
-    words: &W::Words,
+    schema: &W::Schema,
     dialect: &Dialect,
     what: &str,
     script: &Script<W::Act>,
@@ -138,10 +138,10 @@ fn plan<W: Workload>(
         store: None,
         program: Some(dialect.clone()),
         time: shape.time,
-        claim: words.demanded(nodes),
+        claim: schema.demanded(nodes),
         replica_monotonic: false,
         nodes,
-        keys: plain_keys::<W>(Some(words), keys.unwrap_or(1)),
+        keys: plain_keys::<W>(Some(schema), keys.unwrap_or(1)),
         values: (0..script.values as usize)
             .map(|at| W::plain_value(at, true))
             .collect(),
@@ -173,11 +173,11 @@ fn plan<W: Workload>(
 /// time and the period of `shape` matter.
 pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
     let nodes = shape.nodes.max(1);
-    with_words!(dialect.words(), W, words => {
-        let scripts = <W as Workload>::demands(words, nodes).into_iter();
+    with_schema!(dialect.schema(), W, schema => {
+        let scripts = <W as Workload>::demands(schema, nodes).into_iter();
         let demand = |(what, script): (&'static str, Script<<W as Workload>::Act>)| Demand {
             what,
-            plan: plan::<W>(words, dialect, what, &script, shape),
+            plan: plan::<W>(schema, dialect, what, &script, shape),
             // Concurrent optimistic transactions may abort.
             may_refuse: !dialect.is_built_in() || dialect.transactions().is_some() && script.lines.iter().any(|line| line.at_once),
         };

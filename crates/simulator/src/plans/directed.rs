@@ -15,7 +15,7 @@ use crate::{
     choices::narrow,
     simulation::{Fault, FaultName, Latency, LeaderFault, Link, Nanos},
     workloads::{
-        Act, Dialect, Schema as _, WorkloadName, collections, registers, siblings, with_words,
+        Act, Dialect, Schema as _, WorkloadName, collections, registers, siblings, with_schema,
     },
 };
 
@@ -276,8 +276,8 @@ fn use_nodes_in_turn(plan: &mut Plan, first: u32) {
 /// bounds allow no such value.
 pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     let dialect = shape.program.as_ref()?;
-    let is_free = with_words!(dialect.words(), W, schema => schema.sends_anything());
-    let has_keys = with_words!(dialect.words(), W, schema => schema.has_keys());
+    let is_free = with_schema!(dialect.schema(), W, schema => schema.sends_anything());
+    let has_keys = with_schema!(dialect.schema(), W, schema => schema.has_keys());
     let write: fn(u32) -> Act = match shape.workload() {
         WorkloadName::Siblings => |value| {
             let context = siblings::ContextChoice::Blind;

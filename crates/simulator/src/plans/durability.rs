@@ -6,7 +6,7 @@ use super::{
 use crate::{
     choices::narrow,
     simulation::FaultName::{Crash, PowerLoss, Stop},
-    workloads::{Schema as _, with_words},
+    workloads::{Schema as _, with_schema},
 };
 
 /// The writes whose numbers are powers of this get a key of their own. So there are few such keys, of all ages.
@@ -21,12 +21,12 @@ pub(super) fn expose_losses(plan: &mut Plan, shape: &Shape) {
         return;
     };
     let allows = |fault| shape.faults.contains(&fault);
-    let has_keys = with_words!(dialect.words(), W, schema => schema.has_keys());
+    let has_keys = with_schema!(dialect.schema(), W, schema => schema.has_keys());
     // A transaction cannot be moved to one key.
     if has_keys && !shape.has_transactions() && [Crash, PowerLoss, Stop].into_iter().any(allows) {
         add_cold_keys(plan);
     }
-    let takes_long_texts = with_words!(dialect.words(), W, schema => schema.sends_anything())
+    let takes_long_texts = with_schema!(dialect.schema(), W, schema => schema.sends_anything())
         && !shape.left_out.contains(DataKind::LongTexts);
     if takes_long_texts && allows(PowerLoss) && shape.conditions.big_values.is_none() {
         for (one_in, bytes) in LONG_VALUES {
@@ -38,7 +38,8 @@ pub(super) fn expose_losses(plan: &mut Plan, shape: &Shape) {
 impl Plan {
     /// Adds a plain key to a program's plan and returns its position, unless the dialect has no keys or the plan too many.
     pub(super) fn add_key(&mut self) -> Option<u32> {
-        let has_keys = with_words!(self.program.as_ref()?.words(), W, schema => schema.has_keys());
+        let has_keys =
+            with_schema!(self.program.as_ref()?.schema(), W, schema => schema.has_keys());
         let position =
             Some(narrow(self.keys.len() as u64)).filter(|at| has_keys && *at < MAX_PLAN_KEYS)?;
         // An unusual key may look like a plain one.

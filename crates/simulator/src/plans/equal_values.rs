@@ -10,7 +10,7 @@ use crate::{
 
 /// Whether responses identify a write by its version.
 pub(super) fn are_distinguished(dialect: &Dialect) -> bool {
-    matches!(dialect.words(), AnySchema::Siblings(schema) if schema.reports_versions())
+    matches!(dialect.schema(), AnySchema::Siblings(schema) if schema.reports_versions())
 }
 
 /// In half of the plans, gives a third of the writes the value of another client's earlier write of the key. No value

@@ -13,7 +13,7 @@ use crate::{
     },
     workloads::{
         Act, Dialect, PlanValues, Schema, Workload, collections::TransactionOptions, siblings,
-        with_words, with_workload,
+        with_schema, with_workload,
     },
 };
 
@@ -71,9 +71,9 @@ pub(super) fn generate_mix(
     let given = shape;
     let shape = &*variant.bounds(shape);
     let mut plan = match &shape.program {
-        Some(dialect) => with_words!(dialect.words(), W, words => {
-            let fewer = shape.left_out.has_cas().then(|| words.without_cas());
-            generate_of::<W>((shape, balanced), Some(fewer.as_ref().unwrap_or(words)), choices, origin)
+        Some(dialect) => with_schema!(dialect.schema(), W, schema => {
+            let fewer = shape.left_out.has_cas().then(|| schema.without_cas());
+            generate_of::<W>((shape, balanced), Some(fewer.as_ref().unwrap_or(schema)), choices, origin)
         }),
         None => with_workload!(shape.workload(), W => {
             generate_of::<W>((shape, balanced), W::in_process_schema().as_ref(), choices, origin)
@@ -213,26 +213,26 @@ fn draw_vocabulary(plan: &mut Plan, shape: &Shape, stratum: Stratum, choices: &m
 
 fn generate_of<W: Workload>(
     (shape, balanced): (&Shape, bool),
-    words: Option<&W::Words>,
+    schema: Option<&W::Schema>,
     choices: &mut impl Choices,
     origin: String,
 ) -> Plan {
-    let has_keys = words.is_none_or(Schema::has_keys);
+    let has_keys = schema.is_none_or(Schema::has_keys);
     let keys = if has_keys { shape.keys.max(1) } else { 1 };
     let nodes = shape.nodes.max(1);
     let groups = shape.groups.clamp(1, keys.min(shape.clients.max(1)));
     let strata = strata(groups, shape, choices);
     let stratum = strata[0];
-    let first = Group::<W>::draw((stratum, balanced), shape, words, choices);
+    let first = Group::<W>::draw((stratum, balanced), shape, schema, choices);
     let mut network = network_for::<W>(shape, stratum, choices);
-    let mut values = if words.is_some() {
+    let mut values = if schema.is_some() {
         PlanValues::unique(|at| W::plain_value(at, true))
     } else {
         PlanValues::shared()
     };
     let mut client_groups = vec![first];
     for &stratum in &strata[1..] {
-        let mut group = Group::draw((stratum, balanced), shape, words, choices);
+        let mut group = Group::draw((stratum, balanced), shape, schema, choices);
         // All groups are active during the whole run, so that all of them meet its faults.
         group.style.think_ns = client_groups[0].style.think_ns;
         client_groups.push(group);
@@ -248,7 +248,7 @@ fn generate_of<W: Workload>(
         claim: shape.claim,
         replica_monotonic: shape.replica_monotonic,
         nodes,
-        keys: plain_keys::<W>(words, keys as usize),
+        keys: plain_keys::<W>(schema, keys as usize),
         values: values.into_table(),
         timeout_ns: Nanos::ZERO,
         anti_entropy_ns: ANTI_ENTROPY,
@@ -273,7 +273,7 @@ fn generate_of<W: Workload>(
         // A commit across regions takes a round of consensus for each, and waits for locks.
         plan.timeout_ns = plan.timeout_ns.times(3);
     }
-    if words.is_none_or(Schema::sends_anything) {
+    if schema.is_none_or(Schema::sends_anything) {
         draw_vocabulary(&mut plan, shape, stratum, choices);
     }
     if shape.conditions.mixes_contexts {
@@ -343,9 +343,9 @@ fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
 }
 
 /// The first keys of a workload, or a nameless one if there is only one object.
-pub(super) fn plain_keys<W: Workload>(words: Option<&W::Words>, count: usize) -> Vec<Key> {
-    if words.is_none_or(Schema::has_keys) {
-        let own = |at| words.and_then(|words| words.plain_key(at));
+pub(super) fn plain_keys<W: Workload>(schema: Option<&W::Schema>, count: usize) -> Vec<Key> {
+    if schema.is_none_or(Schema::has_keys) {
+        let own = |at| schema.and_then(|schema| schema.plain_key(at));
         (0..count)
             .map(|at| own(at).unwrap_or_else(|| W::plain_key(at)))
             .collect()

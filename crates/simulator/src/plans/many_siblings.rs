@@ -28,7 +28,7 @@ const LARGE_RUN: u32 = 1_000;
 
 /// For some seeds, replaces operations by blind writes of further clients to the last key, which the others only read.
 pub(super) fn add(shape: &Shape, seed: Option<u64>, mut plan: Plan) -> Plan {
-    let period = match shape.program.as_ref().map(Dialect::words) {
+    let period = match shape.program.as_ref().map(Dialect::schema) {
         Some(AnySchema::Siblings(schema)) if schema.contexts() != Contexts::Absent => {
             if shape.operations >= LARGE_RUN {
                 1

@@ -4,7 +4,7 @@
 //! the faults with begin and end, and the claim to check. The seed that generated it is only recorded for
 //! people, so a saved plan stays valid when the generator changes.
 //!
-//! Every run ends, because it has a limit on its events ([`Plan::most_events`]). Plans that reach it cannot be
+//! Every run ends, because it has a limit on its events ([`Plan::max_events`]). Plans that reach it cannot be
 //! refused in advance, since only the run shows that they do.
 
 mod aimed_errors;
@@ -222,7 +222,7 @@ impl Plan {
     /// The limit of simulated events in a run of this plan, far above what a sensible plan needs. It stops
     /// runs whose settings are valid alone but endless together, such as an hour to settle with anti-entropy
     /// every 100 µs. O(steps).
-    pub fn most_events(&self) -> u64 {
+    pub fn max_events(&self) -> u64 {
         /// Timers and their messages while no client is active: enough for more than an hour with the
         /// anti-entropy of generated plans.
         const EACH_NODE: u64 = 500_000;

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     choices::{Choices, narrow},
     simulation::{Fault, FaultKind, FaultName, Link, Nanos, PartitionShape, Purpose},
-    workloads::{Schema as _, WorkloadName, with_words},
+    workloads::{Schema as _, WorkloadName, with_schema},
 };
 
 /// The time from the last request to the final reads.
@@ -203,7 +203,7 @@ impl Pacing {
 fn has_keys(plan: &Plan) -> bool {
     plan.program
         .as_ref()
-        .is_none_or(|dialect| with_words!(dialect.words(), W, words => words.has_keys()))
+        .is_none_or(|dialect| with_schema!(dialect.schema(), W, schema => schema.has_keys()))
 }
 
 /// Binds each client to one node, and draws pauses that fill `duration` if nodes respond at once.

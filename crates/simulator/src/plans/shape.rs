@@ -8,7 +8,7 @@ use crate::{
     simulation::{Distribution, FaultName, Nanos},
     workloads::{
         Dialect, Schema as _, Topology, Workload, WorkloadName, collections::TransactionOptions,
-        with_words, with_workload,
+        with_schema, with_workload,
     },
 };
 
@@ -93,8 +93,8 @@ fn default_claim(store: Option<Store>, program: Option<&Dialect>, nodes: u32) ->
     if let (Some(store), None) = (store, program) {
         return store.claim(nodes);
     }
-    let of_dialect =
-        program.and_then(|dialect| with_words!(dialect.words(), W, words => words.usual_claim()));
+    let of_dialect = program
+        .and_then(|dialect| with_schema!(dialect.schema(), W, schema => schema.usual_claim()));
     let claims = claims(store, program, nodes);
     of_dialect.unwrap_or_else(|| claims.first().copied().unwrap_or(Claim::Eventual))
 }

@@ -9,7 +9,7 @@ use sibcheck_stores::Store;
 
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
-    workloads::{ClientProfile, Drawing, Workload, with_words, with_workload},
+    workloads::{ClientProfile, Drawing, Workload, with_schema, with_workload},
 };
 
 use super::Shape;
@@ -54,8 +54,8 @@ impl Stratum {
     /// that has them and must not leave linearizability undecided.
     pub fn of(seed: u64, shape: &Shape) -> Self {
         let suits = |profile| match &shape.program {
-            Some(dialect) => with_words!(dialect.words(), W, words => {
-                <W as Workload>::Drawing::suits(profile, Some(words), shape.claim)
+            Some(dialect) => with_schema!(dialect.schema(), W, schema => {
+                <W as Workload>::Drawing::suits(profile, Some(schema), shape.claim)
             }),
             None => with_workload!(shape.workload(), W => {
                 <W as Workload>::Drawing::suits(profile, None, shape.claim)

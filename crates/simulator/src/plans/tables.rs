@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use sibcheck_stores::Key;
 
-use crate::workloads::{Schema as _, Workload, with_words, with_workload};
+use crate::workloads::{Schema as _, Workload, with_schema, with_workload};
 
 use super::{Plan, PlanStep};
 
@@ -14,7 +14,7 @@ impl Plan {
     pub(super) fn plain_key(&self, position: usize) -> Key {
         let dialect = self.program.as_ref();
         let own = dialect.and_then(
-            |dialect| with_words!(dialect.words(), W, words => words.plain_key(position)),
+            |dialect| with_schema!(dialect.schema(), W, schema => schema.plain_key(position)),
         );
         own.unwrap_or_else(|| with_workload!(self.workload(), W => W::plain_key(position)))
     }

@@ -156,7 +156,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         let now = self.simulation.now();
         for event in events {
             match event {
-                FaultEvent::Asked => self.simulation.note_strike(self.internal.action),
+                FaultEvent::ActionRequested => self.simulation.note_strike(self.internal.action),
                 FaultEvent::Flipped => self.simulation.note_strike(self.internal.corruption),
                 FaultEvent::Struck => {
                     self.simulation.note_strike(self.internal.error);

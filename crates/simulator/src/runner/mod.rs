@@ -46,8 +46,8 @@ use crate::{
         SimulationEvent, Traffic,
     },
     workloads::{
-        Act, Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, Request, RetryTarget,
-        RunSetup, Workload, collections,
+        Act, Call, CausalKnowledge, ClientRequest, Clients, Invocation, ReplicaObserver,
+        RetryTarget, RunSetup, Workload, collections,
     },
 };
 
@@ -208,7 +208,7 @@ struct Client<W: Workload> {
 
 /// A request that a client may retry.
 struct RetryState<W: Workload> {
-    request: W::Ask,
+    request: W::Payload,
     /// The number of remaining retries.
     retries_left: u32,
     /// When the current attempt times out.
@@ -384,7 +384,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             out: Vec::new(),
             planned: 0,
             first_final_read: 0,
-            max_events: plan.most_events(),
+            max_events: plan.max_events(),
             until: None,
             steps: Vec::with_capacity(capacity),
             healed: Nanos::ZERO,
@@ -828,7 +828,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     /// Adds an operation to the history, and returns its request.
-    fn record_invocation(&mut self, call: Call, node: u32, invocation: Invocation<W>) -> W::Ask {
+    fn record_invocation(
+        &mut self,
+        call: Call,
+        node: u32,
+        invocation: Invocation<W>,
+    ) -> W::Payload {
         let Call { client, key, op } = call;
         let identity = self.clients[client].identity;
         let now = self.simulation.now();
@@ -849,16 +854,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.operation_owners.push(index(client));
         self.clients[client].pending = Some(op);
         self.clients[client].retry = W::AGREES_FIRST.then(|| RetryState {
-            request: invocation.ask.clone(),
+            request: invocation.payload.clone(),
             retries_left: MAX_RETRIES,
             deadline: now + self.timeout(),
             may_be_in_flight: false,
         });
-        invocation.ask
+        invocation.payload
     }
 
     /// Sends the request of an operation to its node.
-    fn send_request(&mut self, op: OpId, request: W::Ask) {
+    fn send_request(&mut self, op: OpId, request: W::Payload) {
         let Operation { client, node, .. } = self.history.operations[op.at()];
         let message = self.encode_request(op, request);
         self.simulation
@@ -866,17 +871,17 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.set_timeout(op);
     }
 
-    fn encode_request(&mut self, op: OpId, request: W::Ask) -> N::Message {
+    fn encode_request(&mut self, op: OpId, request: W::Payload) -> N::Message {
         let Operation {
             client, node, key, ..
         } = self.history.operations[op.at()];
-        self.nodes.request(Request {
+        self.nodes.request(ClientRequest {
             id: op.0,
             client: self.history.clients[client as usize].clone(),
             identity: client,
             node,
             key: self.history.keys[key as usize].clone(),
-            ask: request,
+            payload: request,
         })
     }
 
@@ -930,7 +935,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     /// Sends the next request of an operation after a pause, in which the requests of other clients come between.
-    fn continue_operation(&mut self, Call { client, op, .. }: Call, request: W::Ask) {
+    fn continue_operation(&mut self, Call { client, op, .. }: Call, request: W::Payload) {
         let step = if self.stage == RunStage::Working {
             self.steps.get(op.at())
         } else {

@@ -12,7 +12,7 @@ use crate::{
     facts::Fact,
     nodes::Nodes,
     simulation::Nanos,
-    workloads::{Act, Clients, Schema as _, Workload, with_words},
+    workloads::{Act, Clients, Schema as _, Workload, with_schema},
 };
 
 /// The most pauses between attempts that fit into the time for recovery.
@@ -155,7 +155,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// A plain key that the run does not have yet.
     fn unused_key(&self) -> Option<Key> {
-        let of_dialect = |at| with_words!(self.plan.program.as_ref()?.words(), Own, schema => schema.plain_key(at));
+        let of_dialect = |at| with_schema!(self.plan.program.as_ref()?.schema(), Own, schema => schema.plain_key(at));
         let known = &self.history.keys;
         let mut keys = (known.len()..=2 * known.len())
             .map(|at| of_dialect(at).unwrap_or_else(|| W::plain_key(at)));

@@ -44,7 +44,7 @@ pub struct Invocation<W: Workload> {
     /// The action as it is recorded until the response arrives.
     pub action: W::Object,
     /// The content of the request.
-    pub ask: W::Ask,
+    pub payload: W::Payload,
 }
 
 /// What each node can know of the others through the messages delivered so far.
@@ -65,7 +65,7 @@ pub trait Clients<W: Workload> {
     fn add_key(&mut self, _key: &Key) {}
 
     /// Returns the next request of an operation that takes several. After the last one, `reply` is that to the whole operation.
-    fn follow_up(&mut self, _call: Call, _reply: &mut W::Reply) -> Option<W::Ask> {
+    fn follow_up(&mut self, _call: Call, _reply: &mut W::Reply) -> Option<W::Payload> {
         None
     }
 

@@ -19,7 +19,7 @@ use super::{
     Act, AnySchema, Schema as _, Workload, WorkloadName,
     collections::{self, Messages, TransactionOptions},
     registers::{self, Task},
-    siblings, with_words,
+    siblings, with_schema,
 };
 use crate::protocol::{Placeholder, StatusSchema, Template};
 
@@ -165,7 +165,7 @@ impl Dialect {
 
     /// This dialect of registers with the extension `delete`, or `join` for membership changes.
     pub fn extended(&self, extension: &str) -> Option<Self> {
-        let AnySchema::Registers(schema) = self.words() else {
+        let AnySchema::Registers(schema) = self.schema() else {
             return None;
         };
         let schema = registers::schema::extend((**schema).clone(), extension)?;
@@ -184,7 +184,7 @@ impl Dialect {
 
     /// Its options, if it is a dialect of transactions.
     pub fn transactions(&self) -> Option<TransactionOptions> {
-        match self.words() {
+        match self.schema() {
             AnySchema::Collections(schema) => schema.transactions,
             _ => None,
         }
@@ -251,7 +251,7 @@ impl Dialect {
     }
 
     /// Returns the dialect's schema.
-    pub fn words(&self) -> &AnySchema {
+    pub fn schema(&self) -> &AnySchema {
         macro_rules! built_in {
             ($workload:ident, $schema:path) => {{
                 static SCHEMA: LazyLock<AnySchema> =
@@ -297,12 +297,12 @@ impl Dialect {
 
     /// The workload of the dialect.
     pub fn workload(&self) -> WorkloadName {
-        self.words().workload()
+        self.schema().workload()
     }
 
     /// Returns the data model, if the dialect belongs to the [`Collections`](super::Collections) workload.
     pub fn model(&self) -> Option<Model> {
-        match self.words() {
+        match self.schema() {
             AnySchema::Collections(schema) => Some(schema.model),
             _ => None,
         }
@@ -323,17 +323,17 @@ impl Dialect {
 
     /// Whether clients retry a write after a timeout, which its sequence number makes safe.
     pub fn retries_writes(&self) -> bool {
-        matches!(self.words(), AnySchema::Registers(schema) if schema.write.request.has(Placeholder::Sequence))
+        matches!(self.schema(), AnySchema::Registers(schema) if schema.write.request.has(Placeholder::Sequence))
     }
 
     /// Returns the claims that its programs can be checked against, the default first.
     pub fn claims(&self, nodes: u32) -> Vec<Claim> {
-        with_words!(self.words(), W, schema => <W as Workload>::claims_of(schema, nodes))
+        with_schema!(self.schema(), W, schema => <W as Workload>::claims_of(schema, nodes))
     }
 
     /// Returns the name of `act` if the dialect does not support it.
     pub fn lacks(&self, act: Act) -> Option<&'static str> {
-        with_words!(self.words(), W, schema => {
+        with_schema!(self.schema(), W, schema => {
             let act: Result<<W as Workload>::Act, _> = act.try_into();
             act.map_or(Some("of another workload"), |act| schema.lacks(act))
         })
@@ -341,12 +341,12 @@ impl Dialect {
 
     /// The message type of a write.
     pub fn write_type(&self) -> &str {
-        with_words!(self.words(), W, schema => schema.write_type())
+        with_schema!(self.schema(), W, schema => schema.write_type())
     }
 
     /// The message type of a read.
     pub fn read_type(&self) -> &str {
-        with_words!(self.words(), W, schema => schema.read_type())
+        with_schema!(self.schema(), W, schema => schema.read_type())
     }
 
     /// Parses a dialect file.
@@ -388,7 +388,7 @@ impl Dialect {
             let what = format!("{name} is a built-in dialect: choose another name");
             return Err(DialectError::meaning("name", what));
         }
-        with_words!(&schema, W, schema => schema.validate())?;
+        with_schema!(&schema, W, schema => schema.validate())?;
         Ok(Self::Custom(Arc::new(schema)))
     }
 }
@@ -515,9 +515,9 @@ mod tests {
     fn built_in_dialects_are_parsed_and_saved_by_their_names_which_files_cannot_take() {
         for dialect in Dialect::all() {
             let saved = serde_json::to_value(dialect).unwrap();
-            assert_eq!(saved, dialect.words().name());
+            assert_eq!(saved, dialect.schema().name());
             assert_eq!(&serde_json::from_value::<Dialect>(saved).unwrap(), dialect);
-            assert!(Dialect::custom(dialect.words().clone()).is_err());
+            assert!(Dialect::custom(dialect.schema().clone()).is_err());
             if let Some(options) = dialect.transactions() {
                 assert_eq!(&Dialect::of_transactions(options), dialect);
             }

@@ -11,13 +11,13 @@ pub trait Drawing<W: Workload> {
     fn draw(choices: &mut impl Choices) -> Self;
 
     /// Whether `profile` has any effect with a program's `schema` and this claim.
-    fn suits(profile: ClientProfile, schema: Option<&W::Words>, claim: Claim) -> bool;
+    fn suits(profile: ClientProfile, schema: Option<&W::Schema>, claim: Claim) -> bool;
 
     /// Applies a client profile.
     fn apply_profile(&mut self, profile: ClientProfile);
 
     /// Excludes acts that a program's dialect does not support, or that make its claim undecidable.
-    fn restrict_to(&mut self, schema: &W::Words, claim: Claim);
+    fn restrict_to(&mut self, schema: &W::Schema, claim: Claim);
 
     /// Replaces the drawn mix by the one under which costs are compared: half of the requests are reads.
     fn balance(&mut self) {}

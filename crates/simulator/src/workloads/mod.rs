@@ -29,7 +29,7 @@ mod topology;
 mod values;
 
 pub use clients::{Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, RunSetup};
-pub use codec::{Codec, Request};
+pub use codec::{ClientRequest, Codec};
 pub use collections::Collections;
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
@@ -58,19 +58,19 @@ pub trait Workload: Copy + Debug + 'static {
     /// What a client does in one step of a plan.
     type Act: Acts + Into<Act> + TryFrom<Act>;
     /// The content of a client's request.
-    type Ask: Clone + Debug;
+    type Payload: Clone + Debug;
     /// The content of a node's reply.
     type Reply: Debug;
     /// The client behaviour that the nodes under test require.
     type Behaviour: Copy + Debug + Default;
     /// The schema of a dialect.
-    type Words: Schema<Self::Act>;
+    type Schema: Schema<Self::Act>;
     /// The clients of one run.
     type Clients: Clients<Self> + ReplicaObserver<Self>;
     /// How acts are generated for one plan.
     type Drawing: Drawing<Self>;
     /// The codec of one dialect for one run.
-    type Speaker<'p>: Codec<'p, Self>;
+    type Codec<'p>: Codec<'p, Self>;
 
     /// Whether stores compare values. If so, values that some languages treat as equal are not written.
     const COMPARES_VALUES: bool = false;
@@ -90,12 +90,12 @@ pub trait Workload: Copy + Debug + 'static {
     fn claims(nodes: u32) -> Vec<Claim>;
 
     /// Like [`Self::claims`], for programs with this schema.
-    fn claims_of(_schema: &Self::Words, nodes: u32) -> Vec<Claim> {
+    fn claims_of(_schema: &Self::Schema, nodes: u32) -> Vec<Claim> {
         Self::claims(nodes)
     }
 
     /// Returns the schema that selects the requests for in-process stores, if there is a choice.
-    fn in_process_schema() -> Option<Self::Words> {
+    fn in_process_schema() -> Option<Self::Schema> {
         None
     }
 
@@ -107,10 +107,10 @@ pub trait Workload: Copy + Debug + 'static {
 
     /// Returns the situations that a meaningful test must cover, by name, each with the message for when it is missing.
     /// `schema` is that of a program's dialect; in-process stores have none.
-    fn wanted(schema: Option<&Self::Words>, nodes: u32) -> Vec<(&'static str, &'static str)>;
+    fn wanted(schema: Option<&Self::Schema>, nodes: u32) -> Vec<(&'static str, &'static str)>;
 
     /// Returns the smoke tests, by name, that every store of a dialect runs first on this many nodes.
-    fn demands(schema: &Self::Words, nodes: u32) -> Vec<(&'static str, Script<Self::Act>)>;
+    fn demands(schema: &Self::Schema, nodes: u32) -> Vec<(&'static str, Script<Self::Act>)>;
 }
 
 /// What a client does in one step.
@@ -172,7 +172,7 @@ pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
     fn probe(&self) -> Vec<Map<String, Json>>;
 
     /// Whether this response to a probe shows that the node supports this dialect.
-    fn is_spoken(&self, response: &Json) -> bool;
+    fn shows_support(&self, response: &Json) -> bool;
 
     /// Returns the join and leave requests, if the dialect has them.
     fn members(&self) -> Option<&MembershipSchema>;
@@ -238,7 +238,7 @@ macro_rules! workloads {
         /// The schema of a dialect, of any workload.
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum AnySchema {
-            $(#[doc = $object] $variant(Box<<$variant as Workload>::Words>),)*
+            $(#[doc = $object] $variant(Box<<$variant as Workload>::Schema>),)*
         }
 
         $(
@@ -285,7 +285,7 @@ macro_rules! workloads {
 
         /// Evaluates `$body` with the concrete schema as `$inner`, and its workload as the type `$workload`.
         #[macro_export]
-        macro_rules! with_words {
+        macro_rules! with_schema {
             ($d schema:expr, $d workload:ident, $d inner:ident => $d body:expr) => {
                 match $d schema {
                     $($d crate::workloads::AnySchema::$variant($d inner) => {
@@ -356,7 +356,7 @@ workloads! { $
     Collections: "Maelstrom workload";
 }
 
-pub(crate) use {with_words, with_workload};
+pub(crate) use {with_schema, with_workload};
 
 /// An act does not belong to the expected workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -405,6 +405,6 @@ impl Act {
 impl AnySchema {
     /// The name of the dialect in reports.
     pub fn name(&self) -> &str {
-        with_words!(self, W, schema => schema.name())
+        with_schema!(self, W, schema => schema.name())
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value as Json};
 use sibcheck_simulator::{
     plans::{Machine, Shape},
-    with_words,
+    with_schema,
     workloads::{Dialect, Schema as _, Topology},
 };
 
@@ -38,7 +38,7 @@ impl UnconfirmedDialect {
 
 /// The types of a dialect's messages.
 fn message_types(dialect: &Dialect) -> BTreeSet<String> {
-    let messages = with_words!(dialect.words(), W, schema => schema.messages());
+    let messages = with_schema!(dialect.schema(), W, schema => schema.messages());
     messages.into_iter().map(|(kind, _)| kind).collect()
 }
 
@@ -89,7 +89,7 @@ impl Prober {
         let names: Vec<_> = (0..self.nodes)
             .map(|node| self.program.names.of(node))
             .collect();
-        let (greeting, probe) = with_words!(one.dialect.words(), W, schema => {
+        let (greeting, probe) = with_schema!(one.dialect.schema(), W, schema => {
             (schema.greeting(&names, Topology::default()), schema.probe())
         });
         let mut bodies: Vec<_> = greeting

@@ -12,7 +12,7 @@ use sibcheck_checkers::collections::Model;
 use sibcheck_simulator::{
     plans::Shape,
     protocol::ErrorCode,
-    with_words,
+    with_schema,
     workloads::{Dialect, Schema as _, Topology, Workload as _, collections::TransactionOptions},
 };
 
@@ -403,7 +403,7 @@ impl Prober {
         dialect: Dialect,
         results: &mut ProbeResults,
     ) -> Result<(), NodeFailure> {
-        let (greeting, probe) = with_words!(dialect.words(), W, schema => {
+        let (greeting, probe) = with_schema!(dialect.schema(), W, schema => {
             (schema.greeting(&[], Topology::default()), schema.probe())
         });
         let kind = probe.first().and_then(|body| body.get("type")?.as_str());
@@ -463,7 +463,7 @@ impl Prober {
     /// Whether some node accepts a write in this dialect, and returns a value for a read.
     fn confirms(&mut self, dialect: &Dialect) -> bool {
         let interval = self.retry_interval();
-        with_words!(dialect.words(), W, schema => {
+        with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             let confirmed = self.with_cluster(|cluster| {
@@ -498,7 +498,7 @@ impl Prober {
     ) -> Result<DialectSupport, ProbeError> {
         let timeout = self.response_timeout();
         let interval = self.retry_interval();
-        with_words!(dialect.words(), W, schema => {
+        with_schema!(dialect.schema(), W, schema => {
             let probe = schema.probe();
             self.with_cluster(|cluster| {
                 let nodes = cluster.names().len();
@@ -525,7 +525,7 @@ impl Prober {
                             // Nodes may still be creating their keys, or applying the probe's write.
                             let is_early = !W::AGREES_FIRST && response.clone().map(Json::Object).is_some_and(|response| {
                                 let is_stale = at + 1 == probe.len() && is_transaction(&response);
-                                (is_stale || code == Some(ErrorCode::KeyDoesNotExist)) && !schema.is_spoken(&response)
+                                (is_stale || code == Some(ErrorCode::KeyDoesNotExist)) && !schema.shows_support(&response)
                             });
                             if !is_early {
                                 break;
@@ -551,7 +551,7 @@ impl Prober {
                             }
                         } else if code.is_none() && response["type"] == "error" {
                             outcome = DialectSupport::UncodedError(response);
-                        } else if schema.is_spoken(&response) {
+                        } else if schema.shows_support(&response) {
                             return Ok(DialectSupport::Supported);
                         } else if code.is_none() && at + 1 < probe.len() {
                             // The next response decides.
@@ -569,7 +569,7 @@ impl Prober {
                 }
                 Ok(match outcome {
                     // Nothing contradicts that it speaks the dialect.
-                    DialectSupport::OtherResponse(response) if schema.is_spoken(&response) => DialectSupport::Unavailable,
+                    DialectSupport::OtherResponse(response) if schema.shows_support(&response) => DialectSupport::Unavailable,
                     outcome => outcome,
                 })
             })

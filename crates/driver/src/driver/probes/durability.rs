@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_simulator::{
-    with_words,
+    with_schema,
     workloads::{Schema as _, Topology, Workload},
 };
 
@@ -21,7 +21,7 @@ impl Prober {
         self.end();
         self.watches_syncs = true;
         let dialect = self.program.dialect.clone();
-        let syncs = with_words!(dialect.words(), W, schema => {
+        let syncs = with_schema!(dialect.schema(), W, schema => {
             let values: Vec<_> = (0..=SYNCED_WRITES as usize).map(|at| W::plain_value(at, true)).collect();
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             self.once(|cluster| {
@@ -57,7 +57,7 @@ impl Prober {
 
     fn last_write_survives_crash(&mut self, writes: usize) -> bool {
         let dialect = self.program.dialect.clone();
-        with_words!(dialect.words(), W, schema => {
+        with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             let written = self.with_cluster(|cluster| {

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use sibcheck_base::time::nanos;
-use sibcheck_simulator::{simulation::Nanos, with_words, workloads::Workload};
+use sibcheck_simulator::{simulation::Nanos, with_schema, workloads::Workload};
 
 use crate::driver::timers::{clamp_period, median_gap, round_to_two_digits};
 
@@ -55,7 +55,7 @@ impl Prober {
             return None;
         }
         let dialect = self.program.dialect.clone();
-        let found = with_words!(dialect.words(), W, schema => {
+        let found = with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             self.once(|cluster| {

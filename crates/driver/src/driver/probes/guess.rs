@@ -9,7 +9,7 @@ use std::{fs::File, io::Read as _, path::PathBuf};
 use memchr::memmem;
 use sibcheck_process::locate;
 use sibcheck_simulator::{
-    with_words,
+    with_schema,
     workloads::{Dialect, Schema as _},
 };
 
@@ -48,7 +48,7 @@ fn read(path: PathBuf) -> Option<Vec<u8>> {
 
 /// Whether a text contains all request types of a dialect's probe.
 fn has_request_types(text: &[u8], dialect: &Dialect) -> bool {
-    let probe = with_words!(dialect.words(), W, schema => schema.probe());
+    let probe = with_schema!(dialect.schema(), W, schema => schema.probe());
     let mut kinds = probe.iter().filter_map(|body| body.get("type")?.as_str());
     kinds.all(|kind| memmem::find(text, kind.as_bytes()).is_some())
 }

@@ -1,6 +1,6 @@
 //! Probes whether nodes accept changes of their cluster's membership.
 
-use sibcheck_simulator::{with_words, workloads::Schema as _};
+use sibcheck_simulator::{with_schema, workloads::Schema as _};
 use sibcheck_stores::Change;
 
 use super::Prober;
@@ -8,7 +8,7 @@ use super::Prober;
 impl Prober {
     /// Whether a member accepts the request to join, which changes nothing.
     pub fn accepts_membership_changes(&mut self) -> bool {
-        let join = with_words!(self.program.dialect.words(), W, schema => {
+        let join = with_schema!(self.program.dialect.schema(), W, schema => {
             schema.members().map(|members| members.body(Change::Join))
         });
         let Some(join) = join else {

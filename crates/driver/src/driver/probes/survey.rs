@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use sibcheck_simulator::{with_words, workloads::Workload};
+use sibcheck_simulator::{with_schema, workloads::Workload};
 
 use crate::driver::NodeNames;
 
@@ -71,7 +71,7 @@ impl Prober {
     /// Writes and reads at the nodes of a new cluster.
     pub fn survey(&mut self) -> Survey {
         let dialect = self.program.dialect.clone();
-        let found = with_words!(dialect.words(), W, schema => {
+        let found = with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             let interval = self.retry_interval();

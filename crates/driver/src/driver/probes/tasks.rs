@@ -20,7 +20,7 @@ impl Prober {
         let mut supported = Vec::new();
         for task in Task::ALL {
             let dialect = Dialect::Store(task);
-            let AnySchema::Registers(schema) = dialect.words() else {
+            let AnySchema::Registers(schema) = dialect.schema() else {
                 continue;
             };
             let (timeout, interval) = (self.response_timeout(), self.retry_interval());
@@ -28,7 +28,7 @@ impl Prober {
                 for attempt in 0..ATTEMPTS {
                     let node = attempt % cluster.names().len();
                     let mut last = None;
-                    for body in schema.asks_for_task(task) {
+                    for body in schema.task_probe(task) {
                         last = cluster.request(node, &body, timeout)?;
                         if last.is_none() {
                             return Ok(None);
@@ -128,10 +128,10 @@ impl Prober {
 
     /// Whether a write in this dialect is ignored if it has the `msg_id` of the one before.
     fn ignores_duplicate(&mut self, dialect: &Dialect) -> bool {
-        let AnySchema::Registers(schema) = dialect.words() else {
+        let AnySchema::Registers(schema) = dialect.schema() else {
             return false;
         };
-        let [first, second, duplicate, read] = &schema.asks_for_task(Task::Retries)[..] else {
+        let [first, second, duplicate, read] = &schema.task_probe(Task::Retries)[..] else {
             return false;
         };
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());

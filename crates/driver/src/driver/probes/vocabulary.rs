@@ -22,8 +22,8 @@ use sibcheck_checkers::{display, numbers::make_numbers_exact};
 use sibcheck_simulator::{
     plans::{DataKind, Table},
     protocol::ErrorCode,
-    with_words,
-    workloads::{Codec, Request, Workload},
+    with_schema,
+    workloads::{ClientRequest, Codec, Workload},
 };
 use sibcheck_stores::Key;
 
@@ -95,7 +95,7 @@ impl Prober {
     /// stops the probe when it returns false.
     pub fn vocabulary(&mut self, should_continue: impl Fn() -> bool) -> Vocabulary {
         let dialect = self.program.dialect.clone();
-        let found = with_words!(dialect.words(), W, schema => {
+        let found = with_schema!(dialect.schema(), W, schema => {
             self.vocabulary_of::<W>(schema, should_continue)
         });
         self.end();
@@ -106,7 +106,7 @@ impl Prober {
 
     fn vocabulary_of<W: Workload>(
         &mut self,
-        schema: &W::Words,
+        schema: &W::Schema,
         should_continue: impl Fn() -> bool,
     ) -> Vocabulary {
         let shapes = DataKind::ALL.into_iter().flat_map(shapes);
@@ -183,7 +183,7 @@ impl Prober {
     /// With the reason why none of them does, or why no more clusters are started.
     fn connect<'p, W: Workload>(
         &mut self,
-        schema: &'p W::Words,
+        schema: &'p W::Schema,
         values: &'p [Json],
         max_started: u32,
         unknown: &mut Option<UnknownRequest>,
@@ -232,7 +232,7 @@ fn describe_error(error: &ProbeError) -> String {
 /// A client that sends requests to one node of a probe cluster.
 pub(super) struct ProbeClient<'p, W: Workload> {
     values: &'p [Json],
-    codec: W::Speaker<'p>,
+    codec: W::Codec<'p>,
     timeout: Duration,
     /// The node that receives the requests.
     target: usize,
@@ -250,12 +250,12 @@ pub(super) struct ProbeClient<'p, W: Workload> {
 type ProbeResult<T> = Result<Result<T, String>, ProbeError>;
 
 impl<'p, W: Workload> ProbeClient<'p, W> {
-    pub(super) fn new(schema: &'p W::Words, values: &'p [Json], prober: &Prober) -> Self {
+    pub(super) fn new(schema: &'p W::Schema, values: &'p [Json], prober: &Prober) -> Self {
         let names = (0..prober.nodes).map(|node| prober.program.names.of(node));
         let names: Vec<_> = names.collect();
         Self {
             values,
-            codec: W::Speaker::new(schema, &names, 1, values),
+            codec: W::Codec::new(schema, &names, 1, values),
             timeout: prober.response_timeout(),
             target: 0,
             requests: 0,
@@ -344,15 +344,15 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         position: u32,
     ) -> Result<bool, ProbeError> {
         let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
-        let Some((step, ask)) = self
+        let Some((step, payload)) = self
             .codec
-            .trial(position, self.requests.into())
+            .probe_requests(position, self.requests.into())
             .into_iter()
             .next()
         else {
             return Ok(false);
         };
-        Ok(self.request(cluster, step, key, ask)?.is_ok())
+        Ok(self.request(cluster, step, key, payload)?.is_ok())
     }
 
     /// Writes a plain value at a node and reads. Returns whether both responses are successful and have the fields that
@@ -365,9 +365,9 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         self.target = node;
         let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
         let mut returned = Vec::new();
-        for (step, ask) in self.codec.trial(0, self.requests.into()) {
+        for (step, payload) in self.codec.probe_requests(0, self.requests.into()) {
             if step != OPTIONAL {
-                let Ok(values) = self.request(cluster, step, key.clone(), ask)? else {
+                let Ok(values) = self.request(cluster, step, key.clone(), payload)? else {
                     return Ok((false, false));
                 };
                 returned = values;
@@ -388,14 +388,14 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let first = self.target;
         for attempt in 0..ROUNDS * nodes {
             self.target = (first + attempt) % nodes;
-            let steps = self.codec.trial(0, key as u64);
-            let Some((step, ask)) = steps
+            let steps = self.codec.probe_requests(0, key as u64);
+            let Some((step, payload)) = steps
                 .into_iter()
                 .find(|(step, _)| (*step == "read") == is_read)
             else {
                 return Ok(false);
             };
-            let done = self.request(cluster, step, W::plain_key(FIRST_FRESH_KEY + key), ask)?;
+            let done = self.request(cluster, step, W::plain_key(FIRST_FRESH_KEY + key), payload)?;
             if done.is_ok_and(|returned| {
                 !is_read || check_returned::<W>(&returned, &self.values[0]).is_ok()
             }) {
@@ -429,11 +429,11 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let key = key.unwrap_or_else(|| W::plain_key(FIRST_FRESH_KEY + self.requests as usize));
         let value = &self.values[position];
         let position = u32::try_from(position).unwrap_or(u32::MAX);
-        for (step, ask) in self.codec.trial(position, self.requests.into()) {
+        for (step, payload) in self.codec.probe_requests(position, self.requests.into()) {
             if step == OPTIONAL && !self.sends_optional {
                 continue;
             }
-            let returned = match self.request(cluster, step, key.clone(), ask)? {
+            let returned = match self.request(cluster, step, key.clone(), payload)? {
                 Ok(returned) => returned,
                 // The program supports the request. The runs check whether it compares correctly.
                 Err(_) if is_plain && self.got_mismatch() => continue,
@@ -463,15 +463,15 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         cluster: &mut ProbeCluster,
         step: &'static str,
         key: Key,
-        ask: W::Ask,
+        payload: W::Payload,
     ) -> ProbeResult<Vec<Json>> {
-        let (body, context) = self.codec.ask(&Request {
+        let (body, context) = self.codec.encode(&ClientRequest {
             id: self.requests,
             client: CLIENT.into(),
             identity: 0,
             node: u32::try_from(self.target).unwrap_or(0),
             key,
-            ask,
+            payload,
         });
         self.requests += 1;
         self.step = step;
@@ -481,8 +481,10 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let Some(response) = response else {
             return Ok(Err("got no response".to_owned()));
         };
-        Ok(match self.codec.understand(&context, &response) {
-            Ok(reply) => W::Speaker::came(reply).ok_or_else(|| describe_refusal(step, &response)),
+        Ok(match self.codec.decode(&context, &response) {
+            Ok(reply) => {
+                W::Codec::probe_result(reply).ok_or_else(|| describe_refusal(step, &response))
+            }
             Err(why) => Err(format!("got an invalid response: {why}")),
         })
     }

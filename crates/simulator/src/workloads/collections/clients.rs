@@ -115,7 +115,7 @@ impl workloads::Clients<Collections> for Clients {
             session.observe(&conversation.request, reply, self.begun);
         }
         let Some(last) = conversation.advance(std::mem::replace(reply, Reply::Uncertain)) else {
-            return Some(ask(conversation));
+            return Some(payload(conversation));
         };
         *reply = last;
         if let Some(session) = self.sessions.get(&call.client) {
@@ -334,12 +334,12 @@ fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Collections>
             response: Data::NULL,
             last,
         },
-        ask: CallPayload { call, argument },
+        payload: CallPayload { call, argument },
     }
 }
 
 /// The latest request of a conversation.
-fn ask(conversation: &Conversation) -> CallPayload {
+fn payload(conversation: &Conversation) -> CallPayload {
     CallPayload {
         call: Call::TxnExecute,
         argument: conversation.request.clone(),
@@ -412,7 +412,7 @@ impl Clients {
         let mut invocation = invocation(Act::transaction(steps).call, operations.into(), last);
         self.conversations.remove(&client);
         if let Some(conversation) = conversation {
-            invocation.ask = ask(&conversation);
+            invocation.payload = payload(&conversation);
             self.conversations.insert(client, conversation);
         }
         invocation

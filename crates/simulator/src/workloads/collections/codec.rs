@@ -10,7 +10,7 @@ use sibcheck_clocks::Actor;
 use super::{CallPayload, Collections, Reply, Schema, kafka, mixed, spec, store_tasks};
 use crate::{
     protocol::{ErrorCode, message_type, object},
-    workloads::{self, Request},
+    workloads::{self, ClientRequest},
 };
 
 /// Encodes the requests and decodes the responses of one workload.
@@ -23,13 +23,13 @@ pub struct Codec {
 
 impl Codec {
     /// Whether the argument of a request is its body, as in the tasks of The Store.
-    fn is_whole_body(&self, ask: &CallPayload) -> bool {
-        self.schema.model == Model::Transactions && ask.argument.is_object()
+    fn is_whole_body(&self, payload: &CallPayload) -> bool {
+        self.schema.model == Model::Transactions && payload.argument.is_object()
     }
 }
 
 impl<'p> workloads::Codec<'p, Collections> for Codec {
-    type Question = CallPayload;
+    type RequestContext = CallPayload;
 
     fn new(schema: &'p Schema, _nodes: &[Actor], _clients: usize, values: &'p [Json]) -> Self {
         Self {
@@ -56,17 +56,17 @@ impl<'p> workloads::Codec<'p, Collections> for Codec {
         known.unwrap_or_else(|| self.schema.kind(sent.call))
     }
 
-    fn ask(&mut self, request: &Request<Collections>) -> (Map<String, Json>, CallPayload) {
-        let CallPayload { call, argument } = &request.ask;
+    fn encode(&mut self, request: &ClientRequest<Collections>) -> (Map<String, Json>, CallPayload) {
+        let CallPayload { call, argument } = &request.payload;
         if let Some(description) = &self.schema.description {
             let body = description.encode(*call, argument, request.client.as_str());
-            return (body, request.ask.clone());
+            return (body, request.payload.clone());
         }
-        if self.is_whole_body(&request.ask) {
-            return (object(argument.clone()), request.ask.clone());
+        if self.is_whole_body(&request.payload) {
+            return (object(argument.clone()), request.payload.clone());
         }
         if let Some(options) = self.schema.txn() {
-            return (options.encode(argument), request.ask.clone());
+            return (options.encode(argument), request.payload.clone());
         }
         let fields = spec(self.schema.model)
             .request(*call)
@@ -80,14 +80,10 @@ impl<'p> workloads::Codec<'p, Collections> for Codec {
             (_, Json::Object(fields)) => body.extend(fields.clone()),
             _ => {}
         }
-        (body, request.ask.clone())
+        (body, request.payload.clone())
     }
 
-    fn understand(
-        &mut self,
-        sent: &CallPayload,
-        body: &Map<String, Json>,
-    ) -> Result<Reply, String> {
+    fn decode(&mut self, sent: &CallPayload, body: &Map<String, Json>) -> Result<Reply, String> {
         if self.is_whole_body(sent) {
             return store_tasks::decode(self.kind(sent), body.clone().into());
         }
@@ -154,15 +150,15 @@ impl<'p> workloads::Codec<'p, Collections> for Codec {
     }
 
     /// The result of an echo is compared with what was sent. Other reads may lag, and are not compared.
-    fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, CallPayload)> {
+    fn probe_requests(&self, position: u32, _tag: u64) -> Vec<(&'static str, CallPayload)> {
         if let Some([write, read]) = self.schema.store_task_probe() {
-            let ask = |call, body: Map<String, Json>| CallPayload {
+            let payload = |call, body: Map<String, Json>| CallPayload {
                 call,
                 argument: body.into(),
             };
             return vec![
-                ("write", ask(Call::TxnExecute, write)),
-                ("query", ask(Call::TxnRead, read)),
+                ("write", payload(Call::TxnExecute, write)),
+                ("query", payload(Call::TxnRead, read)),
             ];
         }
         let spec = spec(self.schema.model);
@@ -206,7 +202,7 @@ impl<'p> workloads::Codec<'p, Collections> for Codec {
         probes
     }
 
-    fn came(reply: Reply) -> Option<Vec<Json>> {
+    fn probe_result(reply: Reply) -> Option<Vec<Json>> {
         match reply {
             // In the tasks of The Store, the reply is the whole body.
             Reply::Answered(mut body)

@@ -168,13 +168,13 @@ const IN_PROCESS: Schema = Schema::of(Model::Transactions);
 impl Workload for Collections {
     type Object = Action;
     type Act = Act;
-    type Ask = CallPayload;
+    type Payload = CallPayload;
     type Reply = Reply;
     type Behaviour = Model;
-    type Words = Schema;
+    type Schema = Schema;
     type Clients = Clients;
     type Drawing = Mix;
-    type Speaker<'p> = Codec;
+    type Codec<'p> = Codec;
 
     fn as_calls(history: &History<Action>) -> Option<&History<Action>> {
         Some(history)

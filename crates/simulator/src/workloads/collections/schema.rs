@@ -175,10 +175,10 @@ impl crate::workloads::Schema<Act> for Schema {
         (spec(self.model).probe)().into_iter().map(object).collect()
     }
 
-    fn is_spoken(&self, response: &Json) -> bool {
+    fn shows_support(&self, response: &Json) -> bool {
         match (&self.description, self.txn()) {
             (Some(_), _) => response["type"] != "error",
-            (None, Some(options)) => options.is_spoken(response),
+            (None, Some(options)) => options.shows_support(response),
             (None, None) => match self.store_task_probe() {
                 Some([write, _]) => response["type"] == response_type(message_type(&write)),
                 None => (spec(self.model).accepts_probe_response)(response),

@@ -257,7 +257,7 @@ impl TransactionOptions {
     }
 
     /// Whether the last read of a response returned what this dialect's write leaves.
-    pub(super) fn is_spoken(self, response: &Json) -> bool {
+    pub(super) fn shows_support(self, response: &Json) -> bool {
         let read = response["txn"].as_array().and_then(|steps| steps.last());
         read.is_some_and(|read| match self.messages {
             Messages::ListAppend => read[2].as_array().is_some_and(|list| !list.is_empty()),

@@ -12,8 +12,9 @@ use sibcheck_checkers::{
         history::{Action, Interner, RegisterHistory, Tables, Time, ValueId},
     },
 };
+use sibcheck_stores::RegisterAct;
 
-use super::{Act, Ask, Behaviour, Expectation, Registers, codec::max_staleness_ms};
+use super::{Act, Behaviour, Expectation, Registers, codec::max_staleness_ms};
 use crate::{
     simulation::Nanos,
     workloads::{self, Call, Invocation, RetryTarget, RunSetup},
@@ -95,7 +96,7 @@ impl workloads::Clients<Registers> for Clients {
             Act::Write { value } => self.write(value),
             Act::Delete => Invocation {
                 action: Action::Write(self.initial),
-                ask: Ask::Delete,
+                payload: RegisterAct::Delete,
             },
             Act::Update { value } => {
                 self.updating.insert(call.client, value);
@@ -241,7 +242,7 @@ impl Clients {
         }
         Invocation {
             action: Action::Read(None),
-            ask: Ask::Read,
+            payload: RegisterAct::Read,
         }
     }
 
@@ -273,7 +274,7 @@ impl Clients {
         let value = self.plan_value(position);
         Invocation {
             action: Action::Write(self.intern(value.clone())),
-            ask: Ask::Write(value),
+            payload: RegisterAct::Write(value),
         }
     }
 
@@ -288,7 +289,7 @@ impl Clients {
                 new: self.intern(to.clone()),
                 swapped: true,
             },
-            ask: Ask::CompareAndSet { from, to },
+            payload: RegisterAct::CompareAndSet { from, to },
         }
     }
 

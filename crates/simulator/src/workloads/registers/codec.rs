@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_clocks::Actor;
+use sibcheck_stores::RegisterAct;
 
-use super::{Ask, Behaviour, Registers, Reply, Schema, WriteSchema, redirect};
+use super::{Behaviour, Registers, Reply, Schema, WriteSchema, redirect};
 use crate::{
     protocol::{ErrorCode, Numbers, check_response_type, message_type},
-    workloads::{self, Request},
+    workloads::{self, ClientRequest},
 };
 
 /// Encodes the requests and decodes the responses of one dialect for the nodes of one run.
@@ -66,7 +67,7 @@ impl RequestKind {
 }
 
 impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
-    type Question = SentRequest;
+    type RequestContext = SentRequest;
 
     fn new(schema: &'p Schema, nodes: &[Actor], _clients: usize, values: &'p [Json]) -> Self {
         Self {
@@ -88,14 +89,14 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         }
     }
 
-    fn ask(&mut self, request: &Request<Registers>) -> (Map<String, Json>, SentRequest) {
+    fn encode(&mut self, request: &ClientRequest<Registers>) -> (Map<String, Json>, SentRequest) {
         let null = Json::Null;
-        let (request_kind, expected, value) = match &request.ask {
+        let (request_kind, expected, value) = match &request.payload {
             // Clients of registers access one key at a time.
-            Ask::Read | Ask::Transaction(_) => (RequestKind::Read, &null, &null),
-            Ask::Write(value) => (RequestKind::Write, &null, value),
-            Ask::CompareAndSet { from, to } => (RequestKind::CompareAndSet, from, to),
-            Ask::Delete => (RequestKind::Delete, &null, &null),
+            RegisterAct::Read | RegisterAct::Transaction(_) => (RequestKind::Read, &null, &null),
+            RegisterAct::Write(value) => (RequestKind::Write, &null, value),
+            RegisterAct::CompareAndSet { from, to } => (RequestKind::CompareAndSet, from, to),
+            RegisterAct::Delete => (RequestKind::Delete, &null, &null),
         };
         let template = match request_kind {
             RequestKind::Read => &self.schema.read.request,
@@ -127,7 +128,7 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         )
     }
 
-    fn understand(
+    fn decode(
         &mut self,
         SentRequest {
             kind: request_kind,
@@ -180,19 +181,22 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         self.schema.read.value.first()
     }
 
-    fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
+    fn probe_requests(&self, position: u32, _tag: u64) -> Vec<(&'static str, RegisterAct)> {
         let value = self.values.get(position as usize);
         let value = value.cloned().unwrap_or_default();
-        let mut probes = vec![("write", Ask::Write(value.clone())), ("read", Ask::Read)];
+        let mut probes = vec![
+            ("write", RegisterAct::Write(value.clone())),
+            ("read", RegisterAct::Read),
+        ];
         if self.schema.cas.is_some() {
             // Some languages compare arrays by identity, and some not at all.
             let (from, to) = (value.clone(), value);
-            probes.push(("compare-and-set", Ask::CompareAndSet { from, to }));
+            probes.push(("compare-and-set", RegisterAct::CompareAndSet { from, to }));
         }
         probes
     }
 
-    fn came(reply: Reply) -> Option<Vec<Json>> {
+    fn probe_result(reply: Reply) -> Option<Vec<Json>> {
         match reply {
             Reply::Done => Some(Vec::new()),
             Reply::Value(value) => Some(vec![value]),
@@ -240,7 +244,7 @@ mod tests {
             kind: request_kind,
             client: 0,
         };
-        Codec::new(schema, &[], 1, &[]).understand(&sent, &body)
+        Codec::new(schema, &[], 1, &[]).decode(&sent, &body)
     }
 
     #[test]
@@ -290,7 +294,7 @@ mod tests {
             [cas]\nrequest = { type = \"c\", key = \"${key}\", f = \"${expected}\", v = \"${value}\" }\n\
             answers = [\"c_ok\"]\nstatus = { at = \"/ok\", applied = [1], refused = [0] }\n";
         let dialect = Dialect::from_toml(text).unwrap();
-        let AnySchema::Registers(schema) = dialect.words() else {
+        let AnySchema::Registers(schema) = dialect.schema() else {
             panic!("it is of registers");
         };
         let cas = |body| decode(schema, RequestKind::CompareAndSet, body);

@@ -30,9 +30,6 @@ use sibcheck_stores::Key;
 
 use super::{Script, Workload};
 
-/// The content of a client's request.
-pub use sibcheck_stores::RegisterAct as Ask;
-
 /// The client behaviour that the nodes under test require.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behaviour {
@@ -49,13 +46,13 @@ pub struct Registers;
 impl Workload for Registers {
     type Object = Action;
     type Act = Act;
-    type Ask = Ask;
+    type Payload = sibcheck_stores::RegisterAct;
     type Reply = Reply;
     type Behaviour = Behaviour;
-    type Words = Schema;
+    type Schema = Schema;
     type Clients = Clients;
     type Drawing = Mix;
-    type Speaker<'p> = Codec<'p>;
+    type Codec<'p> = Codec<'p>;
 
     /// Some languages treat `true`, `1` and `1.0` as equal, and in JSON the last two are one number.
     const COMPARES_VALUES: bool = true;

@@ -245,7 +245,7 @@ impl workloads::Schema<Act> for Schema {
     }
 
     /// An error that other nodes are unreachable also shows that the node supports the request.
-    fn is_spoken(&self, response: &Json) -> bool {
+    fn shows_support(&self, response: &Json) -> bool {
         let known = [
             ErrorCode::TemporarilyUnavailable,
             ErrorCode::KeyDoesNotExist,
@@ -352,7 +352,7 @@ pub(crate) fn lin_kv() -> Schema {
 
 impl Schema {
     /// Returns the sequence of request bodies that probe whether a program implements `task`.
-    pub fn asks_for_task(&self, task: Task) -> Vec<Map<String, Json>> {
+    pub fn task_probe(&self, task: Task) -> Vec<Map<String, Json>> {
         let write = |sequence: u64, value: u64| {
             let numbers = Numbers {
                 sequence,
@@ -378,7 +378,7 @@ impl Schema {
         vec![read]
     }
 
-    /// Whether the last response to [`Self::asks_for_task`] shows that the program implements `task`; `None` if it only
+    /// Whether the last response to [`Self::task_probe`] shows that the program implements `task`; `None` if it only
     /// shows that the node is not the leader.
     pub fn does_task(&self, task: Task, response: &Map<String, Json>) -> Option<bool> {
         let kind = message_type(response);
@@ -549,7 +549,7 @@ request = { type = "del", k = "${key}" }
         for (code, supported) in [(json!(20), true), (json!(20.0), true), (json!(10), false)] {
             let response = json!({"type": "error", "code": code});
             assert_eq!(
-                workloads::Schema::is_spoken(&lin_kv(), &response),
+                workloads::Schema::shows_support(&lin_kv(), &response),
                 supported,
                 "{response}"
             );

@@ -16,8 +16,8 @@ use sibcheck_checkers::{
 use sibcheck_clocks::VectorClock;
 
 use super::{
-    Act, Ask, ClientBehaviour, Context, ContextChoice, Contexts, RecordedValues, Reply, Reports,
-    Siblings, TaggedValue, equal_values::Writers, observations::Observations,
+    Act, ClientBehaviour, Context, ContextChoice, Contexts, RecordedValues, Reply, Reports,
+    SiblingPayload, Siblings, TaggedValue, equal_values::Writers, observations::Observations,
 };
 use crate::{
     simulation::Nanos,
@@ -71,7 +71,7 @@ pub struct Clients {
 
 impl workloads::Clients<Siblings> for Clients {
     fn new(setup: RunSetup<'_>, behaviour: ClientBehaviour) -> Self {
-        let observations = match setup.dialect.map(Dialect::words) {
+        let observations = match setup.dialect.map(Dialect::schema) {
             Some(AnySchema::Siblings(schema)) if schema.contexts() == Contexts::Absent => {
                 Some(Observations::new(setup.nodes, schema.siblings))
             }
@@ -357,7 +357,7 @@ impl Clients {
         };
         Invocation {
             action: Action::Read(read),
-            ask: Ask::Read,
+            payload: SiblingPayload::Read,
         }
     }
 
@@ -507,7 +507,7 @@ impl Clients {
         };
         Invocation {
             action: Action::Write(Box::new(write)),
-            ask: Ask::Write {
+            payload: SiblingPayload::Write {
                 value: written,
                 context,
                 resolving,

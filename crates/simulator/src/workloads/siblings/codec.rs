@@ -15,13 +15,13 @@ use sibcheck_clocks::{Actor, ClockForm, VectorClock};
 use sibcheck_stores::Key;
 
 use super::{
-    Ask, ClientBehaviour, Context, Contexts, Reply, Schema, Siblings, TaggedValue,
+    ClientBehaviour, Context, Contexts, Reply, Schema, SiblingPayload, Siblings, TaggedValue,
     decoder::{Decoder, ObservedFormat, OpKind, delete_marker},
     reported,
 };
 use crate::{
     protocol::{Bindings, Numbers},
-    workloads::{self, Request},
+    workloads::{self, ClientRequest},
 };
 
 /// Encodes the requests and decodes the responses of one dialect for the nodes of one run.
@@ -47,7 +47,7 @@ pub struct RequestKind {
 }
 
 impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
-    type Question = RequestKind;
+    type RequestContext = RequestKind;
 
     fn new(schema: &'p Schema, nodes: &[Actor], clients: usize, values: &'p [Json]) -> Self {
         let contexts = schema.contexts();
@@ -84,9 +84,9 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
         sent.op_kind.kind(self.schema)
     }
 
-    fn ask(&mut self, request: &Request<Siblings>) -> (Map<String, Json>, RequestKind) {
-        let (value, context, op_kind) = match &request.ask {
-            Ask::Read => {
+    fn encode(&mut self, request: &ClientRequest<Siblings>) -> (Map<String, Json>, RequestKind) {
+        let (value, context, op_kind) = match &request.payload {
+            SiblingPayload::Read => {
                 let body = self
                     .schema
                     .read_request(request.client.as_str(), request.key.as_str());
@@ -99,7 +99,7 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
                     },
                 );
             }
-            Ask::Write {
+            SiblingPayload::Write {
                 value,
                 context,
                 resolving,
@@ -139,11 +139,7 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
         )
     }
 
-    fn understand(
-        &mut self,
-        sent: &RequestKind,
-        body: &Map<String, Json>,
-    ) -> Result<Reply, String> {
+    fn decode(&mut self, sent: &RequestKind, body: &Map<String, Json>) -> Result<Reply, String> {
         let mut decoder = Decoder {
             schema: self.schema,
             slots: &self.slots,
@@ -159,24 +155,24 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
         })
     }
 
-    fn heard_opaque(&self) -> bool {
+    fn has_seen_opaque_clock(&self) -> bool {
         self.observed.opaque
     }
 
-    fn trial(&self, position: u32, tag: u64) -> Vec<(&'static str, Ask)> {
+    fn probe_requests(&self, position: u32, tag: u64) -> Vec<(&'static str, SiblingPayload)> {
         let value = TaggedValue {
             tag,
             position: Some(position),
         };
-        let write = Ask::Write {
+        let write = SiblingPayload::Write {
             value,
             context: Context::BLIND,
             resolving: false,
         };
-        vec![("write", write), ("read", Ask::Read)]
+        vec![("write", write), ("read", SiblingPayload::Read)]
     }
 
-    fn came(reply: Reply) -> Option<Vec<Json>> {
+    fn probe_result(reply: Reply) -> Option<Vec<Json>> {
         match reply {
             Reply::Written { .. } => Some(Vec::new()),
             Reply::Siblings { read, .. } => {

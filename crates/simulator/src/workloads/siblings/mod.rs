@@ -18,7 +18,7 @@ pub use act::{Act, ContextChoice};
 pub use clients::{CONTEXTS_AHEAD, Clients};
 pub use codec::{Codec, RequestKind};
 pub use draw::Mix;
-pub use request::{Ask, ClientBehaviour, Context, Reply, TaggedValue};
+pub use request::{ClientBehaviour, Context, Reply, SiblingPayload, TaggedValue};
 pub use schema::{ContextForm, Contexts, DVV_FULL, ReadSchema, Schema, WriteSchema};
 
 pub use recording::RecordedValues;
@@ -38,13 +38,13 @@ pub struct Siblings;
 impl Workload for Siblings {
     type Object = Action;
     type Act = Act;
-    type Ask = Ask;
+    type Payload = SiblingPayload;
     type Reply = Reply;
     type Behaviour = ClientBehaviour;
-    type Words = Schema;
+    type Schema = Schema;
     type Clients = Clients;
     type Drawing = Mix;
-    type Speaker<'p> = Codec<'p>;
+    type Codec<'p> = Codec<'p>;
 
     /// The default claim is linearizability for a single node, and eventual consistency for a
     /// cluster.

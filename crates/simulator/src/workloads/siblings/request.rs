@@ -64,7 +64,7 @@ impl MaybeTombstone for TaggedValue {
 
 /// The operations of a sibling store.
 #[derive(Clone, Debug)]
-pub enum Ask {
+pub enum SiblingPayload {
     /// Read all siblings of the key.
     Read,
     /// Write a value that supersedes what the context covers.

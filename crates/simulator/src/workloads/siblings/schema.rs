@@ -267,7 +267,7 @@ impl workloads::Schema<Act> for Schema {
         vec![self.read_request("c1", "sibcheck-probe")]
     }
 
-    fn is_spoken(&self, response: &Json) -> bool {
+    fn shows_support(&self, response: &Json) -> bool {
         response["type"] == response_type(self.read.request.kind())
             || response["values"].is_array()
             || response["type"] == "error"

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value as Json, json};
 use sibcheck_process::now;
 use sibcheck_simulator::{
-    with_words,
+    with_schema,
     workloads::{Schema as _, Topology},
 };
 
@@ -80,9 +80,9 @@ impl ProbeCluster {
             member.node.process.set_idle_timeout(program.busy_timeout);
         }
         self.began = now();
-        let schema = program.dialect.words();
+        let schema = program.dialect.schema();
         let greeting =
-            with_words!(schema, W, schema => schema.greeting(&self.names, Topology::default()));
+            with_schema!(schema, W, schema => schema.greeting(&self.names, Topology::default()));
         self.send_greeting(greeting)
     }
 }
