@@ -200,7 +200,9 @@ fn validate_dialect(
     options: &Options,
     shape: &Shape,
 ) -> Result<(), SettingsError> {
-    let (name, object, claim) = (Outside(dialect), dialect.workload().object(), shape.claim);
+    let name = Outside(dialect);
+    let object = dialect.workload().object();
+    let claim = shape.claim;
     refuse!(
         options.named_faults().contains(&FaultName::Leave) && !has_membership(dialect),
         "--faults leave: the dialect {name} does not say how a node is told to leave; describe it under [members] in a file \

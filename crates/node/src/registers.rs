@@ -172,7 +172,8 @@ fn lease(
     field: impl Fn(&str) -> Result<u64, MalformedMessage>,
 ) -> Result<Map<String, Json>, MalformedMessage> {
     let lease = field("lease_duration_ms")?;
-    let (election, skew) = (field("election_timeout_ms")?, field("max_clock_skew_ms")?);
+    let election = field("election_timeout_ms")?;
+    let skew = field("max_clock_skew_ms")?;
     let safe = lease.saturating_add(skew) < election;
     let reason = if safe {
         "the lease ends before another leader can be elected"

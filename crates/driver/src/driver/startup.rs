@@ -195,7 +195,8 @@ impl<W: Workload> External<'_, W> {
     fn await_ready(&mut self, nodes: &Range<u32>, timeout: Duration) -> Option<u32> {
         let deadline = self.time.simulated().map(|time| time.now + timeout);
         // In real time each node has the whole timeout: many nodes share few processors.
-        let (mut awaited, mut left) = (nodes.start, timeout);
+        let mut awaited = nodes.start;
+        let mut left = timeout;
         let mut relays = 0;
         loop {
             for node in nodes.clone() {
@@ -205,7 +206,10 @@ impl<W: Workload> External<'_, W> {
                 let member = &self.members[*node as usize];
                 member.process.is_some() && !member.is_ready()
             });
-            let node = pending.next().filter(|_| self.failure.is_none())?;
+            let node = pending.next()?;
+            if self.failure.is_some() {
+                return None;
+            }
             if std::mem::replace(&mut awaited, node) != node {
                 left = timeout;
             }

@@ -30,14 +30,12 @@ impl Plan {
     ) -> Self {
         let (mut plan, _, mut spare) = cut_at(self, begun, point);
         let duration_ns = Nanos(plan.timeout_ns.0 / 8);
-        let write = spare
-            .writes
-            .pop_front()
-            .filter(|_| number >= ERRORS.len() || spare.read.is_none());
-        let (key, at) = (
-            plan.add_key().unwrap_or(0),
-            point.at + Nanos(duration_ns.0 * 3 / 2),
-        );
+        let mut write = spare.writes.pop_front();
+        if number < ERRORS.len() && spare.read.is_some() {
+            write = None;
+        }
+        let key = plan.add_key().unwrap_or(0);
+        let at = point.at + Nanos(duration_ns.0 * 3 / 2);
         add_client(&mut plan, [write, spare.read], point.node, key, at);
         let outages = outages_after_damage(shape);
         let gravest = outages

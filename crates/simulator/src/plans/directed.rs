@@ -344,7 +344,10 @@ pub(super) fn can_isolate(shape: &Shape) -> bool {
 /// that reads locally may stop doing so at the first write that it cannot commit. `None` unless nodes follow a leader and
 /// may be partitioned.
 pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
-    let recovery = shape.recovery.filter(|_| can_isolate(shape))?;
+    let recovery = shape.recovery?;
+    if !can_isolate(shape) {
+        return None;
+    }
     let round = shape.nodes.min(MAX_NODES_PER_ROUND);
     // The generator supplies requests that the dialect can express, with unique values.
     let mut plan = plain_plan(shape, seed, Shape::OPERATIONS * round);

@@ -92,7 +92,11 @@ pub(super) fn partition(
     let turn = choices
         .seed()
         .unwrap_or_else(|| choices.below(Purpose::Faults, 4));
-    let period = shape.period.filter(|_| shape.time != Time::Real);
+    let period = if shape.time == Time::Real {
+        None
+    } else {
+        shape.period
+    };
     let short = period.unwrap_or_default().times(SHORT_HOLD_PERIODS);
     let hold = match turn % 4 {
         0 | 2 => return,

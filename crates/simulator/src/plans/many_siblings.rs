@@ -63,7 +63,8 @@ pub(super) fn add(shape: &Shape, seed: Option<u64>, mut plan: Plan) -> Plan {
     }
     plan.drop_unused_values();
     for writer in 1..=writers {
-        let (value, context) = (plan.add_plain_value(), ContextChoice::Blind);
+        let value = plan.add_plain_value();
+        let context = ContextChoice::Blind;
         plan.clients.push(vec![PlanStep {
             think_ns: INTERVAL.times(writer.into()),
             node: writer.saturating_sub(AT_ONE_NODE) % plan.nodes,

@@ -153,7 +153,8 @@ pub fn race_for_new_keys(plan: &mut Plan, shape: &Shape, random: &mut Random) {
 }
 
 fn reads_and_writes(step: &mut PlanStep) -> bool {
-    let (mut reads, mut writes) = (false, false);
+    let mut reads = false;
+    let mut writes = false;
     step.map_keys(|key, is_write| {
         reads |= !is_write;
         writes |= is_write;

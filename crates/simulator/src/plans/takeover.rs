@@ -19,7 +19,10 @@ const ISOLATED_READS: u64 = 8;
 /// A plan that does this to one node after the other, each with a key of its own. `None` unless nodes follow a leader and may be
 /// partitioned.
 pub fn takeover_reads(shape: &Shape, seed: u64) -> Option<Plan> {
-    let recovery = shape.recovery.filter(|_| can_isolate(shape))?;
+    let recovery = shape.recovery?;
+    if !can_isolate(shape) {
+        return None;
+    }
     let round = shape.nodes.min(MAX_NODES_PER_ROUND);
     // The generator supplies requests that the dialect can express, with unique values.
     let mut plan = plain_plan(shape, seed, Shape::OPERATIONS * round);

@@ -108,7 +108,8 @@ impl fmt::Display for Difference {
         match first {
             None | Some((_, LineComparison::Same(_))) => write!(f, "no difference"),
             Some((to, LineComparison::Other { expected, got, .. })) => {
-                let (expected, got) = (Outside(expected), Outside(got));
+                let expected = Outside(expected);
+                let got = Outside(got);
                 write!(f, "to {to}: expected {expected}, got {got}")
             }
             Some((to, LineComparison::Missing(expected))) => {

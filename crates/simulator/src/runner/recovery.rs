@@ -38,11 +38,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             return;
         };
         let history = &self.history;
-        let (operations, keys, clients) = (
-            history.operations.len(),
-            history.keys.len(),
-            history.clients.len(),
-        );
+        let operations = history.operations.len();
+        let keys = history.keys.len();
+        let clients = history.clients.len();
         let events = self.simulation.trace_length();
         if let Some(processes) = self.nodes.processes_mut() {
             processes.end_plan();

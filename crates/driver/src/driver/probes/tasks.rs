@@ -23,7 +23,8 @@ impl Prober {
             let AnySchema::Registers(schema) = dialect.schema() else {
                 continue;
             };
-            let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+            let timeout = self.response_timeout();
+            let interval = self.retry_interval();
             let result = self.with_cluster(|cluster| {
                 for attempt in 0..ATTEMPTS {
                     let node = attempt % cluster.names().len();
@@ -134,7 +135,8 @@ impl Prober {
         let [first, second, duplicate, read] = &schema.task_probe(Task::Retries)[..] else {
             return false;
         };
-        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+        let timeout = self.response_timeout();
+        let interval = self.retry_interval();
         self.end();
         let ignored = self.with_cluster(|cluster| {
             for attempt in 0..ATTEMPTS {

@@ -63,7 +63,8 @@ fn every_kind_is_drawn_and_a_good_share_of_plans_is_plain() {
             left_out: DataKinds::ALL,
             ..shape.clone()
         };
-        let (mut drawn, mut plain) = (BTreeSet::new(), 0_u64);
+        let mut drawn = BTreeSet::new();
+        let mut plain = 0_u64;
         for (wild, mut tame) in plans(&shape, RUNS).zip(plans(&all_plain, RUNS)) {
             // Apart from equal values, nothing else in a plan depends on its keys and values.
             crate::plans::equal_values::draw(&shape, &mut tame);

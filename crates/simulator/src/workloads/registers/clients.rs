@@ -279,10 +279,8 @@ impl Clients {
     }
 
     fn compare_and_set(&mut self, expected: ValueId, position: u32) -> Invocation<Registers> {
-        let (from, to) = (
-            self.interner.named(expected).clone(),
-            self.plan_value(position),
-        );
+        let from = self.interner.named(expected).clone();
+        let to = self.plan_value(position);
         Invocation {
             action: Action::CompareAndSet {
                 expected,

@@ -190,7 +190,8 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         ];
         if self.schema.cas.is_some() {
             // Some languages compare arrays by identity, and some not at all.
-            let (from, to) = (value.clone(), value);
+            let from = value.clone();
+            let to = value;
             probes.push(("compare-and-set", RegisterAct::CompareAndSet { from, to }));
         }
         probes

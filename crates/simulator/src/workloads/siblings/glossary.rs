@@ -29,7 +29,8 @@ fn write_response_fields(write: &WriteSchema) -> Vec<FieldDoc> {
         values.join(", ")
     };
     let status = write.status.as_ref().map(|status| {
-        let (applied, refused) = (list(&status.applied), list(&status.refused));
+        let applied = list(&status.applied);
+        let refused = list(&status.refused);
         let meaning = format!("may be missing; applied: {applied}; refused: {refused}");
         (status.at.path(), "string", meaning)
     });
