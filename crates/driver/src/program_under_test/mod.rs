@@ -451,7 +451,7 @@ impl ProgramUnderTest {
             self.log_checks.add(&log_counts);
         }
         Ok(ObservedRun {
-            run: run,
+            run,
             trace,
             logs,
             breach,
