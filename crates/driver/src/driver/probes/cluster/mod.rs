@@ -4,6 +4,7 @@
 //! never respond. If the program allows it, its clock is simulated, so an election takes no real time.
 
 mod init;
+mod member;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -38,6 +39,8 @@ use crate::{
     services::Services,
 };
 
+use member::Member;
+
 use super::{
     error::{ProbeError, not_started},
     network::{Network, Packet},
@@ -66,15 +69,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How long a starting node may stay busy before its state is examined: if it has responded to `init`, it never becomes
 /// idle; otherwise it may be slow to start.
 const STARTUP_SLICE: Duration = Duration::from_secs(1);
-
-struct Member {
-    node: ProbeNode,
-    initialised: bool,
-    /// Whether it was still busy after the last wait, and has not responded to its `init`.
-    starting: bool,
-    /// The times at which one of its timers made it write something.
-    timer_activity: Vec<Duration>,
-}
 
 /// A probe cluster.
 pub(in crate::driver) struct ProbeCluster {
