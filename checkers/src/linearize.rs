@@ -293,7 +293,7 @@ impl<'a> LinearizationSearch<'a> {
                     }
                 }
                 ExtensionStage::Enabling => {
-                    queue.push((urgent, Reverse((ExtensionStage::Rest, at))))
+                    queue.push((urgent, Reverse((ExtensionStage::Rest, at))));
                 }
                 ExtensionStage::Rest => {}
             }

@@ -421,8 +421,8 @@ impl<'h> KeyChecker<'h> {
                     None => is_lost = false,
                 }
             }
-            let lost = if is_lost { latest } else { None };
-            let broken = lost.map(|(origin, loss)| {
+            let latest_loss = if is_lost { latest } else { None };
+            let broken = latest_loss.map(|(origin, loss)| {
                 let Loss {
                     by, observed_by, ..
                 } = loss;

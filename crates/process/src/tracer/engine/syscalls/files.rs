@@ -174,7 +174,7 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
             tracer.with_storage(|storage| match outcome {
                 SyncOutcome::Succeeds => storage.record_write(extent, syncs),
                 SyncOutcome::Fails { drops_pages } => {
-                    storage.record_failed_write(extent, drops_pages)
+                    storage.record_failed_write(extent, drops_pages);
                 }
             });
         }
