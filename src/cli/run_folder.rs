@@ -120,7 +120,11 @@ impl RunFolder {
             } else {
                 workload.parse().ok()
             },
-            level: level.filter(|_| workload.starts_with("txn-")),
+            level: if workload.starts_with("txn-") {
+                level
+            } else {
+                None
+            },
             results: results.map(|all| all.get(":workload").cloned().unwrap_or(all)),
         })
     }

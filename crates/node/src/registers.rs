@@ -404,8 +404,11 @@ impl ServedStore<Registers> for RegionNode {
                 let mut body = Self::ok(word);
                 // With it, any node can tell whether it has the write. Maelstrom, whose keys are numbers, refuses answers
                 // with fields that it does not know.
-                let basis = basis.filter(|_| key.as_str().starts_with('"'));
-                body.extend(basis.map(|basis| ("commit_index".to_owned(), basis.index.into())));
+                if let Some(basis) = basis
+                    && key.as_str().starts_with('"')
+                {
+                    body.insert("commit_index".to_owned(), basis.index.into());
+                }
                 body
             }
             RegisterAnswer::Each { index, answers } => {

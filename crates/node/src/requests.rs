@@ -224,8 +224,9 @@ impl Word {
             return needs("a \"key\" that is a string");
         };
         let key = Key::from(key.as_str());
-        let quorum = |field| match fields.get(field).filter(|_| self.is_own()) {
+        let quorum = |field| match fields.get(field) {
             None => Ok(None),
+            Some(_) if !self.is_own() => Ok(None),
             Some(number) => match number.as_u64().map(u8::try_from) {
                 Some(Ok(number)) => Ok(Some(number)),
                 _ => Err(envelope.malformed(format!(

@@ -367,10 +367,9 @@ fn offset(event: &ModelEvent<'_>, side: usize, role: Role) -> Result<Option<i128
 
 /// The size that an append expects.
 fn expected_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
-    match event
-        .given(REQUEST, Role::ExpectedLength)
-        .filter(|_| !event.schema.declares(Role::Condition))
-    {
+    let given = event.given(REQUEST, Role::ExpectedLength);
+    let has_condition = event.schema.declares(Role::Condition);
+    match if has_condition { None } else { given } {
         Some(Raw("-1")) if event.follows(Convention::MinusOneIsAny) => Ok(None),
         Some(_)
             if event

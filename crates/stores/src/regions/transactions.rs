@@ -89,13 +89,10 @@ impl Commit {
     /// The results of the operations, given the values of the locked keys.
     fn results(&self, values: Vec<MvccValue>) -> Vec<RegisterAnswer> {
         let mut view = Mvcc::default();
-        for (mutation, value) in self
-            .mutations
-            .iter()
-            .zip(values)
-            .filter(|_| !self.parts.is_empty())
-        {
-            view.write(&mutation.key, value);
+        if !self.parts.is_empty() {
+            for (mutation, value) in self.mutations.iter().zip(values) {
+                view.write(&mutation.key, value);
+            }
         }
         self.parts
             .iter()

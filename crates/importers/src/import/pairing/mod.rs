@@ -226,7 +226,8 @@ impl Operations {
 
     fn take_time(&mut self, event: &RecordedEvent, client: u32, position: Position) {
         let last = self.states[client as usize].last_event.replace(position);
-        let Some(time) = event.time.filter(|_| self.times.len() == position as usize) else {
+        let has_earlier_times = self.times.len() == position as usize;
+        let (Some(time), true) = (event.time, has_earlier_times) else {
             (self.times, self.backwards) = (Vec::new(), None);
             if self.are_records || !self.files.is_empty() {
                 self.error = Some(LineError { line: event.line, problem: "expected a time in every event, since records and joined files are ordered by time".to_owned(), remedy: "record the time, or name its field with --map" });

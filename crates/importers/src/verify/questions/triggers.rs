@@ -283,10 +283,12 @@ pub(super) fn named_fields(reading: &Reading<'_>) -> Vec<Alternatives> {
             );
         }
         conditions.extend([IfAbsent, IfPresent].into_iter().flat_map(answers));
-        for condition in conditions.iter_mut().filter(|_| model.is_none()) {
-            condition
-                .other
-                .splice(0..0, object_or_model(reading, BuiltIn::Revisioned).other);
+        if model.is_none() {
+            for condition in &mut conditions {
+                condition
+                    .other
+                    .splice(0..0, object_or_model(reading, BuiltIn::Revisioned).other);
+            }
         }
         all.extend(conditions);
     }

@@ -88,7 +88,9 @@ pub(crate) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
             }));
         } else if bytes[start] != b'{' {
             batch.push_error(malformed(batch.line, "expected a map"));
-        } else if let Some(mut flaw) = flaw.filter(|_| !is_nemesis(&fields, true)) {
+        } else if let Some(mut flaw) = flaw
+            && !is_nemesis(&fields, true)
+        {
             flaw.at -= start;
             batch.push_error(flaw.at_line(batch.line, &bytes[start..]));
         } else {
