@@ -8,12 +8,12 @@
 
 pub mod annotation;
 mod assumptions;
-mod campaign;
 mod capabilities;
 mod checked_run;
 mod coverage;
 mod efficiency;
 mod evidence;
+mod execution;
 mod failure;
 pub mod kept;
 mod levels;
@@ -30,13 +30,13 @@ mod subject;
 mod tally;
 
 pub use assumptions::Assumptions;
-pub use campaign::{Campaign, CampaignState, FailureOrigin, OnRun};
 pub use capabilities::{ObservedFeatures, SubjectCapabilities};
 pub use checked_run::{CheckedRun, RunError, check_run};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use evidence::Evidence;
+pub use execution::{Campaign, CampaignState, FailureOrigin, OnRun};
 pub use failure::{Breach, FailureKind, NodeFailure};
 pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
