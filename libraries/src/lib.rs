@@ -34,6 +34,19 @@
 //! ```
 //!
 //! `sibcheck init --library tests/clock.rs` writes such a test, and a fuzz target for the same type.
+//!
+//! # How a script runs
+//!
+//! ```text
+//! seed ──▶ script ──▶ calls and assertions ──▶ machine ──▶ results ──▶ finding
+//! ```
+//!
+//! An oracle in `models/` compiles a script to calls on numbered variables. The only arguments that depend on earlier
+//! results are positions in a text. So a host (`host.rs`) or a Rust type (`native.rs`) executes most scripts in one round
+//! trip. `sequence.rs` then follows the elements of a list through its reads, and `standalone/` prints the same calls as a
+//! test. `signatures.rs` lists the functions of each model, for validation, messages and templates.
+//!
+//! [`LibraryCheck`] has a search loop of its own, so that this crate builds without the simulator.
 
 #[cfg(feature = "hosts")]
 mod adapter;

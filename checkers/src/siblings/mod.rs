@@ -56,6 +56,34 @@
 //! a delete whose client or context already had the response of `r`. For each delete that `r` may omit, `V_may(r)`
 //! contains `d` and `Covers_may(d)`, unless `d` must supersede a returned sibling. A reaped tombstone may be omitted
 //! even if an earlier read or another node showed it.
+//!
+//! # Cost
+//!
+//! A read of a multi-value register shows exactly what its replica had seen. So every check compares sets, and nothing is
+//! searched. In a healthy history neighbouring sets are nearly equal, and each step costs only their difference:
+//!
+//! - Writes that left no trace are numbered after all others, so that they leave no holes in these sets
+//!   (`provenance/mod.rs`).
+//! - Sets share their equal parts (`write_set/mod.rs`), and so do the rows of what clients know of
+//!   each other (`happens_before/rows.rs`).
+//! - What happened before an operation is first bounded from above, which needs a row for each concurrent client instead
+//!   of one for each client (`happens_before/chain_clocks.rs`).
+//! - The number of clocks below a write's clock is first compared with the size of the write's past. Clocks are compared
+//!   one by one only if the numbers differ (`invariants/clocks/mod.rs`).
+//!
+//! These cases are not linear:
+//!
+//! - From the first violation on, clock precision compares clocks one by one. So do dominance and the antichain of clocks,
+//!   which count every pair in which one sibling supersedes the other.
+//! - A client whose contexts have little in common from write to write, over many chains of blind writes, costs O(writes /
+//!   64 · log writes) for each write.
+//! - Clients that only write blindly have pasts that share nothing. Each read that returns several of their writes computes
+//!   their union again.
+//!
+//! The operations of a key lie far apart in memory, so tests that need only one operation run first, in the order of the
+//! history (`invariants/local_results.rs`). Keys are checked in parallel, and so are the invariants of a
+//! large key. Vector clocks cost more than dots. The clock of a blind write is above the client's earlier writes, although
+//! no context covers them, so the sets share less.
 
 mod analysis;
 mod causality;

@@ -1,4 +1,7 @@
 //! Runs kept plans, and tells the failures of plans apart.
+//!
+//! After a kept plan come its unshrunk original and its neighbours. Searches, `replay` and `keep` all run them here, which
+//! also decides whether a case is stale.
 
 use std::{ops::ControlFlow, time::Duration};
 

@@ -3,7 +3,18 @@
 //! The harness is the network, so it also controls time: it gives a program a message and lets it run until it is idle;
 //! the program's output becomes new messages at the same virtual time. Only in real time do programs run freely.
 //!
-//! A run has a `TimeMode` and a `Transport`. `ARCHITECTURE.md` has the table of the modes that they make.
+//! A run has a `TimeMode` and a `Transport`. `docs/reference/time.md` explains these modes to users:
+//!
+//! | time | transport | between nodes | a node is idle when | threads are ordered by |
+//! | --- | --- | --- | --- | --- |
+//! | lockstep | `Pipes` | lines, on the simulated network | a scan of `/proc` finds all threads asleep | the kernel |
+//! | virtual | `Pipes` | the same | that scan agrees, and the tracer has no thread to run | the tracer, at futexes and spawns; in bursts also at writes |
+//! | real | `Pipes` | the same, delayed by the real clock | not asked | the kernel |
+//! | virtual | `Relayed` | packets; the relay terminates TCP, and sends the bytes on the simulated network | the tracer knows that no thread can run | the tracer, at every call that may block or wake |
+//! | real | `Routed` | packets, on the kernel's routes, which faults change | not asked | the kernel |
+//!
+//! The last two are `--network namespaces`. The simulator's `plans/servers.rs` draws their plans in real time, and
+//! `plans/virtual_servers.rs` fits the ordinary plans to them in virtual time.
 
 mod advance;
 mod bursts;

@@ -2,6 +2,9 @@
 //!
 //! The faults stay as they are, and no client takes longer. So a correct store passes the changed plan, too. Keeping the
 //! beginning of the run instead, and changing its later faults, finds bugs later than new plans do.
+//!
+//! Only `fuzz --mutate` uses it, on the plans of its pool. That is off by default, since it does not find the planted bugs
+//! sooner.
 
 use super::{Plan, faults::shuffled};
 use crate::{

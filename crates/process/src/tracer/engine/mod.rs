@@ -3,6 +3,23 @@
 //! A thread stops (`stops`), mostly at a syscall. The call's row in `syscalls/table` names a handler, which returns an
 //! action. The action sets the thread's state (`thread`), and `scheduling` and `time` decide when it goes on. `wakeups`
 //! knows when all threads have blocked.
+//!
+//! The kernel does the I/O, and a seccomp filter selects the system calls that stop.
+//!
+//! | file | job |
+//! | --- | --- |
+//! | `rules.rs` | turns the mode into named rules; a change of what a saved plan does raises `REVISION` in the simulator's `plans/machine.rs` |
+//! | `work.rs` | holds a thread at a sync, a file write or a local send |
+//! | `storage/` | what is durable; `syscalls/disk_errors.rs` lets a file operation fail, and `sync_errors.rs` reports a failed sync to each open file |
+//! | `stops.rs` | waits for stops; spawn, exec, signals and exit |
+//! | `syscalls/table.rs` | a row for each call, from which the filter is built; the handlers are beside it |
+//! | `thread.rs` | a thread is running, ready, held until a time, or blocked on something |
+//! | `scheduling.rs` | who runs next; `preemption.rs` holds a thread during bursts |
+//! | `wakeups.rs` | which blocked threads may have woken; where it cannot tell, `running/traced.rs` scans `/proc` |
+//! | `time.rs` | how time passes, and what is due; `polling.rs` lets it pass for threads that never block |
+//! | `vdso.rs` | a shared page, from which programs read the clock without a stop |
+//! | `processor/` | registers and machine code, in one module for each processor |
+//! | `log.rs` | a line for each decision |
 
 mod cpu;
 mod descriptors;
