@@ -82,8 +82,9 @@ fn main() {
         }
         let each = (now(start) - before) / u64::from(times);
         #[expect(clippy::cast_precision_loss, reason = "a figure for people")]
-        let ms = each as f64 / 1e6;
-        let ns = each as f64 / f64::from(shape.operations);
+        let each = each as f64;
+        let ms = each / 1e6;
+        let ns = each / f64::from(shape.operations);
         println!(
             "{number:>2}. {:>10} operations, {:>3} keys, {:>2} unknown, {}: {outcome}, {ms:>9.3} ms, {ns:>5.0} ns each",
             shape.operations,

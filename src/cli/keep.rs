@@ -369,7 +369,7 @@ fn keep_script(
     }
     match label {
         Ok(Some(label)) => {
-            output::print_with_commands(&format!("it fails with {}\n", Outside(label)))?
+            output::print_with_commands(&format!("it fails with {}\n", Outside(label)))?;
         }
         Ok(None) => output::note(DOES_NOT_FAIL),
         Err(failure) => output::note(&format!(

@@ -162,7 +162,7 @@ impl RegionCluster {
                 self.act(to, |node, effects| node.message(from, &envelope, effects));
             }
             (at, ClusterEvent::Timer(timer)) => {
-                self.act(at, |node, effects| node.timer(timer, effects))
+                self.act(at, |node, effects| node.timer(timer, effects));
             }
         }
         true

@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use crate::support::{empty_folder, have, root, run_args, search, sibcheck};
+use crate::support::{empty_folder, have, root, run_args, search};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use sibcheck_reports::FORMATS;
 

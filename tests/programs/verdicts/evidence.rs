@@ -21,8 +21,6 @@ use std::{
     time::{Duration, Instant},
 };
 
-use serde_json::Value as Json;
-
 use crate::support::{
     self, CHECK_NODE, CommandOutput, SHRINK_FULLY, TEST_NODES, empty_folder, have, of_each,
     read_json, run_args,

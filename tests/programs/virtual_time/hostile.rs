@@ -178,7 +178,10 @@ sys.stdin.read()
     for number in numbers.split(' ') {
         // Its new parent may not have waited for it yet, but this process, its tracer, has.
         let status = fs::read_to_string(format!("/proc/{number}/status")).unwrap_or_default();
-        let tracer = status.lines().find(|line| line.starts_with("TracerPid:"));
-        assert!(tracer.is_none_or(|line| line.ends_with("\t0")), "{status}");
+        let pid_line = status.lines().find(|line| line.starts_with("TracerPid:"));
+        assert!(
+            pid_line.is_none_or(|line| line.ends_with("\t0")),
+            "{status}"
+        );
     }
 }

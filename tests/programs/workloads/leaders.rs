@@ -24,7 +24,6 @@ use sibcheck_simulator::{
 
 use crate::support::{
     CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, python, run_args, search,
-    sibcheck,
 };
 
 /// How many runs a default check makes before the first one with partitions.

@@ -9,8 +9,6 @@
 
 use std::{fs, path::Path};
 
-use serde_json::Value as Json;
-
 use crate::support::{
     ROOT, SHRINK_FULLY, empty_folder, have, of_each, read_json, search, sibcheck,
 };

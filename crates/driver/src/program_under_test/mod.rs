@@ -371,15 +371,9 @@ impl ProgramUnderTest {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
         let counts = ProgramFacts::of_nodes(&nodes, plan, &recorded.run);
-        let failure = nodes.failure_on(&self.machine);
-        recorded.run.machine_was_busy = failure
-            .as_ref()
-            .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
-        let failure = if recorded.run.machine_was_busy {
-            None
-        } else {
-            failure
-        };
+        let mut failure = nodes.failure_on(&self.machine);
+        let busy = failure.take_if(|failure| failure.kind() == FailureKind::BusyMachine);
+        recorded.run.machine_was_busy = busy.is_some();
         if stats.is_probe
             && let Some(failure) = &failure
         {
@@ -408,11 +402,8 @@ impl ProgramUnderTest {
         let found = run.history.verdict().outcome == Outcome::Violated
             || of_machine.is_some()
             || breach.is_some();
-        let logging = if purpose == Purpose::Search {
-            self.logging
-        } else {
-            None
-        };
+        let is_search = purpose == Purpose::Search;
+        let logging = if is_search { self.logging } else { None };
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
         let (mut trace, logs) = if kept {
             (
@@ -434,7 +425,7 @@ impl ProgramUnderTest {
         stats.merge(counts);
         let node_failed = !is_interrupted
             && matches!(&breach, Some(Breach::Node(failure)) if failure.kind() != FailureKind::Restless);
-        let keeps_folder = purpose == Purpose::Search && node_failed;
+        let keeps_folder = is_search && node_failed;
         if !keeps_folder {
             breach = breach.map(Breach::without_place);
             remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;

@@ -172,7 +172,7 @@ impl Pair {
             }
             PairEvent::Cut(at) if count > 0 => drop(self.in_flight.remove(at % count)),
             PairEvent::Lose(at) if count > 0 => {
-                self.relay.on_loss(&self.in_flight.remove(at % count))
+                self.relay.on_loss(&self.in_flight.remove(at % count));
             }
             PairEvent::Crash(node) => {
                 self.relay.set_down(node, HostState::Killed, []);

@@ -374,7 +374,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
             // The simulation holds back messages and timers, and these nodes do nothing on their own.
             NodeFault::Pause | NodeFault::Resume => {}
             NodeFault::BackUp => {
-                hosted.backup = (hosted.disk.durable_copy(), hosted.disk.changes())
+                hosted.backup = (hosted.disk.durable_copy(), hosted.disk.changes());
             }
             NodeFault::ChangeClock { jump_ns, drift_ppm } => {
                 hosted.clock.change(self.now.0, jump_ns, drift_ppm);

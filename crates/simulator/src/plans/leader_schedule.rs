@@ -248,18 +248,22 @@ impl LeaderScript {
     }
 }
 
+/// Whether a plan has three or more nodes of registers, which may be paused and partitioned.
+fn can_schedule_leaders(plan: &Plan, shape: &Shape) -> bool {
+    plan.nodes > 2
+        && plan.time != Time::Real
+        && shape.workload() == WorkloadName::Registers
+        && shape.conditions.latency.is_none()
+        && shape.faults.contains(&FaultName::Pause)
+        && shape.faults.contains(&FaultName::Partition)
+}
+
 /// Replaces the faults of a plan and the timing of its requests by a repeated sequence of phases. Does nothing unless three
 /// or more nodes of a store of registers follow a leader, and may be paused and partitioned. Consecutive values of `turn` go
 /// through all sequences, so that a short search misses none.
 pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut Random) {
     let allows = |fault| shape.faults.contains(&fault);
-    let is_possible = plan.nodes > 2
-        && plan.time != Time::Real
-        && shape.workload() == WorkloadName::Registers
-        && shape.conditions.latency.is_none()
-        && allows(FaultName::Pause)
-        && allows(FaultName::Partition);
-    if !is_possible {
+    if !can_schedule_leaders(plan, shape) {
         return;
     }
     let Some(recovery) = shape.recovery else {

@@ -136,6 +136,20 @@ impl Parts<'_> {
     }
 }
 
+/// The kind of the event with these fields, which must name its client.
+fn kind_of_event(line: u64, fields: &Fields) -> Result<EventKind, LineError> {
+    let kind = fields
+        .get(Column::Client)
+        .and(fields.get(Column::Type))
+        .and_then(EventKind::of_event);
+    kind.ok_or_else(|| {
+        malformed(
+            line,
+            "expected a \"client\", and a \"type\" of invoke, ok, fail or info (--outcome declares another)",
+        )
+    })
+}
+
 /// Gives `push` the event with these fields, or the invocation and the completion of a record.
 pub(crate) fn events(
     line: u64,
@@ -189,16 +203,7 @@ pub(crate) fn events(
         }
         (records::kind(fields).unwrap_or(EventKind::Ok), end, ending)
     } else {
-        let kind = fields
-            .get(Column::Client)
-            .and(fields.get(Column::Type))
-            .and_then(EventKind::of_event);
-        let kind = kind.ok_or_else(|| {
-            malformed(
-                line,
-                "expected a \"client\", and a \"type\" of invoke, ok, fail or info (--outcome declares another)",
-            )
-        })?;
+        let kind = kind_of_event(line, fields)?;
         let time = fields.get(Column::Time).and_then(Moment::of);
         if kind == EventKind::Invoke {
             push(parts.event(line, time, value, None));
