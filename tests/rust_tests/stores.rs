@@ -38,7 +38,7 @@ fn a_correct_type_holds_and_one_for_other_uses_is_caught_with_a_proof() {
         assert!(text.contains(part), "{part} is missing in {text}");
     }
     assert!(
-        text.contains("cargo test testing::a_correct_type"),
+        text.contains("cargo test rust_tests::stores::a_correct_type"),
         "{text}"
     );
 }

@@ -151,7 +151,7 @@ impl<V: StoredValue> Dynamo<V> {
     /// Begins an incarnation after one that others know of and that this node does not remember: its disk is an old copy, or was
     /// made by a clock that was behind. They would take its messages for those of an earlier incarnation.
     pub(super) fn start_later_incarnation(&mut self, known: Incarnation, effects: &mut Effects<V>) {
-        cov_mark::hit!(others_know_a_later_life);
+        cov_mark::hit!(others_know_a_later_incarnation);
         self.identity.disk = known.disk;
         self.identity.life = known.number.saturating_add(1);
         self.keep_identity(effects);

@@ -1,4 +1,4 @@
-//! Golden verdicts: in each file of `goldens/`, histories with their claim, `----`, and the verdict
+//! Golden verdicts: in each file of `tests/goldens/`, histories with their claim, `----`, and the verdict
 //! as it is drawn. A history is of siblings, unless a line `object NAME` names another one.
 //!
 //! `SIBCHECK_REGENERATE=1 cargo test -p sibcheck-checkers` rewrites what stands after each `----`.
@@ -11,7 +11,7 @@ use crate::{collections, registers::notation::register, support::history};
 
 #[test]
 fn verdicts_are_drawn_as_recorded() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/checkers/goldens");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/goldens");
     let mut paths: Vec<_> = fs::read_dir(folder)
         .unwrap()
         .map(|entry| entry.unwrap().path())
