@@ -52,6 +52,9 @@ fn collect(folder: &Path, found: &mut BTreeSet<String>) {
 
 #[test]
 fn the_architecture_names_the_main_folders_and_nothing_that_is_gone() {
+    let text = fs::read_to_string(root().join("ARCHITECTURE.md")).unwrap();
+    let words = text.split_whitespace().count();
+    assert!(words <= 1_800, "ARCHITECTURE.md has {words} words");
     let named = named();
     let mut all = BTreeSet::new();
     for source in sources() {
