@@ -2,8 +2,9 @@
 //!
 //! This is decided here alone, and only from what the runs recorded.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
+use sibcheck_base::numbers::count;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     facts::Fact, plans::Shape, runner::Shortfall, simulation::FaultName, workloads::Dialect,
@@ -34,6 +35,8 @@ pub enum Gap {
     Faults(Option<&'static str>, Vec<FaultName>),
     /// Every run at this fault level was inconclusive.
     Level(&'static str),
+    /// Most runs were inconclusive, for these reasons, each with its number of runs.
+    MostRuns(BTreeMap<String, u64>),
 }
 
 impl fmt::Display for Gap {
@@ -49,6 +52,13 @@ impl fmt::Display for Gap {
             Self::Faults(Some(level), faults) => write!(f, "{level}: {}", had_no_effect(faults)),
             Self::Faults(None, faults) => f.write_str(&had_no_effect(faults)),
             Self::Level(level) => write!(f, "{level}: every run was inconclusive"),
+            Self::MostRuns(reasons) => {
+                f.write_str("most runs were inconclusive")?;
+                for (reason, runs) in reasons {
+                    write!(f, "; in {}, {reason}", count(*runs, "run"))?;
+                }
+                Ok(())
+            }
         }
     }
 }
@@ -99,6 +109,11 @@ impl Coverage<'_> {
         let big = tally.big_writes;
         if shape.conditions.big_values.is_some() && big.ok == 0 && big.failed > 0 {
             gaps.push(Gap::BigValues);
+        }
+        if tally.outcome() == Outcome::Valid
+            && tally.runs(Outcome::Unknown) > tally.runs(Outcome::Valid)
+        {
+            gaps.push(Gap::MostRuns(tally.unknown.clone()));
         }
         gaps
     }
