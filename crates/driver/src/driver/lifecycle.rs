@@ -20,18 +20,26 @@ pub(super) const GRACE: Duration = Duration::from_secs(1);
 /// The same for a real server.
 const SERVER_GRACE: Duration = Duration::from_secs(5);
 
+/// How long a node that is known not to exit may take to log something about the end of its input.
+const LOG_GRACE: Duration = Duration::from_millis(20);
+
 impl<W: Workload> External<'_, W> {
     /// Shuts down all nodes: closes their input, and kills those that have not exited after a grace period,
     /// with all their child processes. There is no grace period if the program is known not to exit by
-    /// itself.
+    /// itself. The logs are checked to their end, unless the nodes lose their network or get no time to exit.
     pub fn finish(&mut self) {
+        let has_patterns = self.recorder.has_patterns();
+        let must_exit = self.failure.is_none()
+            && !self.transport.is_relayed()
+            && (!self.usage.needs_only_verdict || has_patterns);
+        let checks_exit = must_exit && has_patterns && !self.transport.is_routed();
+        if !checks_exit {
+            self.end_all_logs();
+        }
         // Servers take seconds to shut down, and nothing depends on it any more.
         if self.transport.is_routed() {
             self.transport = Transport::Pipes;
         }
-        let must_exit = self.failure.is_none()
-            && !self.transport.is_relayed()
-            && !self.usage.needs_only_verdict;
         let mut graceful = must_exit && !self.tolerated.ignores_eof.load(Ordering::Relaxed);
         let mut processes: Vec<Process> = self
             .members
@@ -53,6 +61,8 @@ impl<W: Workload> External<'_, W> {
         for mut process in processes {
             let grace = if graceful {
                 deadline.saturating_duration_since(now())
+            } else if checks_exit {
+                LOG_GRACE
             } else {
                 Duration::ZERO
             };
@@ -61,6 +71,9 @@ impl<W: Workload> External<'_, W> {
             if must_exit && ended.killed {
                 self.record_no_exit(process.name());
             }
+        }
+        if checks_exit {
+            self.end_all_logs();
         }
     }
 

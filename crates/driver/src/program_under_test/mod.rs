@@ -361,12 +361,13 @@ impl ProgramUnderTest {
             recorded.run.facts.note(Fact::LostCommits, true);
         }
         stats.has_threads |= nodes.have_threads();
-        let (log_counts, log_violation) = nodes.end_logs();
-        let is_retested = self.log_checks.is_retested_by(&log_counts);
-        recorded.run.facts.note(Fact::RetestedPattern, is_retested);
         recorded.run.shortfalls = self.shortfalls(plan, &nodes);
         nodes.finish();
         drop(pin);
+        let (log_counts, log_violation) = nodes.log_results();
+        let is_retested = self.log_checks.is_retested_by(&log_counts);
+        recorded.run.facts.note(Fact::RetestedPattern, is_retested);
+        recorded.run.shortfalls.append(&mut nodes.shortfalls);
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }

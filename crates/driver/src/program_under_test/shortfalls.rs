@@ -13,13 +13,13 @@ use super::ProgramUnderTest;
 use crate::driver::External;
 
 impl ProgramUnderTest {
-    /// The shortfalls of a finished run, once its logs are checked.
+    /// The shortfalls that follow from the plan of a run, while its nodes still exist.
     pub(super) fn shortfalls<W: Workload>(
         &self,
         plan: &Plan,
         nodes: &External<'_, W>,
     ) -> BTreeSet<Shortfall> {
-        let mut all = nodes.shortfalls.clone();
+        let mut all = BTreeSet::new();
         if plan.time == Time::Virtual {
             return all;
         }

@@ -227,11 +227,15 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Ends the check of the logs. Returns how far each pattern was tested, and the first violation.
-    pub(crate) fn end_logs(&mut self) -> (Vec<PatternCount>, Option<LogViolation>) {
+    /// Checks the rest of all logs.
+    pub(super) fn end_all_logs(&mut self) {
         for node in (0..).take(self.names.len()) {
             self.end_log(node);
         }
+    }
+
+    /// Returns how far each pattern was tested, and the first violation, once the nodes have finished.
+    pub(crate) fn log_results(&mut self) -> (Vec<PatternCount>, Option<LogViolation>) {
         let Some(LogReader { checker, .. }) = self.recorder.reader.take() else {
             return (Vec::new(), None);
         };
