@@ -78,8 +78,7 @@ impl<'a> SavedRun<'a> {
     ) -> Self {
         let mut plan = subject.with_setup(plan.clone());
         plan.setup.assumes = assumes.to_vec();
-        plan.setup.checks_recovery =
-            observed.run.record.has_not_recovered() && !observed.run.violates(None);
+        plan.setup.checks_recovery = observed.needs_recovery_step();
         if plan.setup.checks_recovery && !observed.lacks_recovery() {
             // It failed in another way during that step, which demands no recovery.
             plan.setup.assumes.push(Guarantee::Recovery);

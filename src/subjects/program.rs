@@ -297,6 +297,8 @@ pub(crate) fn require_start(
         ..settings.shape.clone()
     };
     match subject.run(&subject.plan(0, &shape), Purpose::Repeat) {
+        // No other run shows that the program can serve.
+        Ok(run) if run.serves_nothing() => Ok(()),
         Ok(run) => run
             .breach
             .map_or(Ok(()), |breach| Err(SettingsError::Failed(breach))),

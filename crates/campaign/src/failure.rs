@@ -1,4 +1,4 @@
-//! What makes a run fail besides its history: its logs, a lack of recovery, or the failure of a node.
+//! What makes a run fail besides its history: its logs, a stall, or the failure of a node.
 
 use std::path::{Path, PathBuf};
 
@@ -6,6 +6,7 @@ use sibcheck_base::{
     files,
     outside::{self, OutsideLines},
 };
+use sibcheck_simulator::runner::Stall;
 
 use crate::{
     CheckedRun,
@@ -21,28 +22,28 @@ pub enum Breach {
     /// The logs violate a pattern.
     #[error("{}", OutsideLines(.0))]
     Log(Box<LogViolation>),
-    /// The cluster did not serve again.
-    #[error(
-        "No recovery: after all faults had healed, no node served a write of a new key and its read\n\
-         writes had succeeded before; look for a state that a fault enters, and that nothing leaves"
-    )]
-    NoRecovery,
+    /// The cluster did not serve, although no fault was in place.
+    #[error("{0}")]
+    Stall(Stall),
     /// A node failed.
     #[error(transparent)]
     Node(NodeFailure),
 }
 
 impl Breach {
-    /// The breach of a run in which the cluster did not serve again, unless the run has a violation.
+    /// The breach of a run in which the cluster stalled, unless the run has a violation or the machine was busy.
     pub fn of_recovery(run: &CheckedRun) -> Option<Self> {
-        (run.record.has_not_recovered() && !run.violates(None)).then_some(Self::NoRecovery)
+        if run.record.machine_was_busy || run.violates(None) {
+            return None;
+        }
+        run.record.stall.clone().map(Self::Stall)
     }
 
     /// The violation in the logs, if it is one.
     pub fn log_violation(&self) -> Option<&LogViolation> {
         match self {
             Self::Log(violation) => Some(violation),
-            Self::NoRecovery | Self::Node(_) => None,
+            Self::Stall(_) | Self::Node(_) => None,
         }
     }
 
@@ -50,20 +51,20 @@ impl Breach {
     pub const fn node_failure(&self) -> Option<&NodeFailure> {
         match self {
             Self::Node(failure) => Some(failure),
-            Self::Log(_) | Self::NoRecovery => None,
+            Self::Log(_) | Self::Stall(_) => None,
         }
     }
 
     /// Whether the cluster has broken down, and not violated something. Reports have its text as `node_failure`.
     pub const fn is_breakdown(&self) -> bool {
-        matches!(self, Self::NoRecovery | Self::Node(_))
+        matches!(self, Self::Stall(_) | Self::Node(_))
     }
 
     /// Its name in progress lines and in the marks of known bugs.
     pub fn label(&self) -> &'static str {
         match self {
             Self::Log(violation) => anomaly_of(&violation.pattern),
-            Self::NoRecovery => "no recovery",
+            Self::Stall(stall) => stall.label(),
             Self::Node(_) => NODE_FAILURE,
         }
     }

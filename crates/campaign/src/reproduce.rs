@@ -3,13 +3,20 @@
 //! A program may have timers, threads or randomness of its own, so a finding may never occur again. Replaying and
 //! shrinking only add to the first failure. If no smaller run reproduces the finding, the first failure is reported.
 
-use std::{borrow::Cow, collections::BTreeSet, ops::ControlFlow, time::Duration};
+use std::{
+    borrow::Cow,
+    collections::BTreeSet,
+    mem::{Discriminant, discriminant},
+    ops::ControlFlow,
+    time::Duration,
+};
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers::{Invariant, history::FaultKind as Recorded};
 use sibcheck_engine::pool;
 use sibcheck_simulator::{
     plans::{self, LogPattern, Plan, ShrinkHints, ShrinkResult, Shrinker, StepPosition, Time},
+    runner::Stall,
     simulation::{FaultKind, FaultName, Nanos},
 };
 
@@ -56,7 +63,7 @@ pub(super) enum Finding<'a> {
     Violation(Option<Invariant>),
     Log(&'a LogPattern),
     Failure(FailureKind),
-    NoRecovery,
+    Stall(Discriminant<Stall>),
 }
 
 impl<'a> Finding<'a> {
@@ -66,7 +73,7 @@ impl<'a> Finding<'a> {
         }
         Some(match observed.breach.as_ref()? {
             Breach::Log(violation) => Self::Log(&violation.pattern),
-            Breach::NoRecovery => Self::NoRecovery,
+            Breach::Stall(stall) => Self::Stall(discriminant(stall)),
             Breach::Node(failure) => Self::Failure(failure.kind()),
         })
     }
@@ -74,7 +81,7 @@ impl<'a> Finding<'a> {
     /// Whether another plan may have another result.
     fn depends_on_plan(self, observed: &ObservedRun) -> bool {
         match self {
-            Self::Violation(_) | Self::Log(_) | Self::NoRecovery => true,
+            Self::Violation(_) | Self::Log(_) | Self::Stall(_) => true,
             Self::Failure(_) => !observed.fails_regardless_of_requests(),
         }
     }
@@ -102,7 +109,9 @@ impl<'a> Finding<'a> {
             Self::Log(pattern) => observed
                 .log_violation()
                 .is_some_and(|violation| violation.pattern == *pattern),
-            Self::NoRecovery => observed.lacks_recovery(),
+            Self::Stall(kind) => {
+                matches!(&observed.breach, Some(Breach::Stall(stall)) if discriminant(stall) == kind)
+            }
         }
     }
 
@@ -114,7 +123,7 @@ impl<'a> Finding<'a> {
         Some(match self {
             Self::Violation(invariant) => observed.run.violation_hints(plan, invariant)?,
             Self::Log(_) => observed.run.shrink_hints(plan, last_steps(observed)),
-            Self::Failure(_) | Self::NoRecovery => ShrinkHints {
+            Self::Failure(_) | Self::Stall(_) => ShrinkHints {
                 suspects: last_steps(observed),
                 ..ShrinkHints::default()
             },

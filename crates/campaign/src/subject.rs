@@ -2,8 +2,9 @@
 
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
+    facts::Fact,
     plans::{Plan, Setup, Time},
-    runner::Behaviours,
+    runner::{Behaviours, Stall},
 };
 
 use super::{CheckedRun, RunError};
@@ -240,9 +241,22 @@ impl ObservedRun {
         }
     }
 
-    /// Whether its finding is that the cluster did not serve again.
+    /// Whether its finding is that the cluster did not serve, although no fault was in place.
     pub const fn lacks_recovery(&self) -> bool {
-        matches!(self.breach, Some(Breach::NoRecovery))
+        matches!(self.breach, Some(Breach::Stall(_)))
+    }
+
+    /// Whether its finding is that no request succeeded. That counts only if another run has served.
+    pub const fn serves_nothing(&self) -> bool {
+        matches!(self.breach, Some(Breach::Stall(Stall::FromStart)))
+    }
+
+    /// Whether a replay needs the step of recovery to repeat its finding.
+    pub fn needs_recovery_step(&self) -> bool {
+        let record = &self.run.record;
+        // That step may have caused a line that was logged at the exit.
+        let is_logged_later = self.log_violation().is_some() && record.facts.has(Fact::Recovered);
+        record.ends_in_recovery || self.lacks_recovery() || is_logged_later
     }
 
     /// Whether the claim was violated or a node failed.

@@ -5,3 +5,4 @@ mod default_options;
 mod evidence;
 mod harness_effects;
 mod shortfalls;
+mod whole_runs;

@@ -36,6 +36,8 @@ pub(super) struct RunSummary<S: Subject> {
     pub(super) shortfalls: BTreeSet<Shortfall>,
     /// The run itself, if it has failed.
     pub(super) failure: Option<ObservedRun>,
+    /// The run itself, if it has served nothing. It is counted as inconclusive.
+    pub(super) unserved: Option<ObservedRun>,
 }
 
 /// What the threads share while they run the queue.
@@ -76,9 +78,14 @@ impl<S: Subject> Executor<'_, S> {
             }
             _ => subject.attempt_directed(&plan, task.bounds.time, number, known)?,
         };
-        let Some((observed, learned)) = run else {
+        let Some((mut observed, learned)) = run else {
             return Ok(None);
         };
+        let mut unserved = None;
+        if observed.serves_nothing() {
+            unserved = Some(observed.clone());
+            observed.breach = None;
+        }
         if S::statistics(&learned).was_in_real_time && plan.time != Time::Real {
             // The plan and the command that repeat the run must select real time, too.
             use_real_time(&mut task.bounds);
@@ -107,6 +114,7 @@ impl<S: Subject> Executor<'_, S> {
             behaviours,
             shortfalls,
             failure,
+            unserved,
         }))
     }
 }

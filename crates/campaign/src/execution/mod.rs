@@ -70,6 +70,8 @@ pub struct Campaign {
     /// The number of finished runs, and of those that no fault level counts.
     runs: u64,
     other_runs: u64,
+    /// The first run that has served nothing. It becomes a failure once another run has served.
+    unserved: Option<(Task, Plan, ObservedRun)>,
 }
 
 impl Campaign {
@@ -90,6 +92,7 @@ impl Campaign {
             jobs,
             runs: 0,
             other_runs: 0,
+            unserved: None,
         }
     }
 
@@ -202,6 +205,7 @@ impl Campaign {
             level.own = narrower.own;
         }
         self.schedule.discard_plans();
+        self.unserved = None;
         if self.phase == CampaignPhase::Ended {
             self.phase = CampaignPhase::Rounds;
         }
@@ -370,6 +374,7 @@ impl Campaign {
             behaviours,
             shortfalls,
             failure,
+            unserved,
         } = summary;
         let policy = self.policy();
         self.schedule
@@ -387,15 +392,34 @@ impl Campaign {
         } else if failure.is_none() {
             self.other_runs += 1;
         }
-        let Some(observed) = failure else {
+        if let Some(observed) = failure {
+            return Some(self.fail(subject, task, plan, observed));
+        }
+        if let Some(observed) = unserved {
+            self.unserved.get_or_insert((task, plan, observed));
+        } else if let Some(behaviours) = behaviours
             // Until the saved plans have run, every behaviour would seem new.
-            if let Some(behaviours) = behaviours
-                && (task.supplier == Supplier::Saved || self.pool().saved.is_none())
-            {
-                self.pool().add(plan, &behaviours);
-            }
+            && (task.supplier == Supplier::Saved || self.pool().saved.is_none())
+        {
+            self.pool().add(plan, &behaviours);
+        }
+        if self.schedule.state.tally.writes.ok == 0 {
             return None;
-        };
+        }
+        let (mut task, plan, observed) = self.unserved.take()?;
+        // Its level has not counted it as a failure.
+        task.level = None;
+        Some(self.fail(subject, task, plan, observed))
+    }
+
+    /// Records what repeats a failing run, and returns its failure.
+    fn fail(
+        &mut self,
+        subject: &impl Subject,
+        task: Task,
+        plan: Plan,
+        observed: ObservedRun,
+    ) -> FirstFailure {
         let command = subject.command_of_run(task.seed, &task.bounds);
         let failure = FirstFailure {
             seed: task.seed,
@@ -403,15 +427,16 @@ impl Campaign {
             observed,
             command,
         };
-        // Bounds have no internal faults.
+        // Bounds have no internal faults, and a check of one run has no other run that serves.
         let is_learned = matches!(
             task.supplier.kind(),
             Some(SourceKind::Aimed | SourceKind::Idle)
-        ) || failure
-            .plan
-            .faults
-            .iter()
-            .any(|fault| fault.what.name().is_internal());
+        ) || failure.observed.serves_nothing()
+            || failure
+                .plan
+                .faults
+                .iter()
+                .any(|fault| fault.what.name().is_internal());
         self.origin = Some(FailureOrigin {
             bounds: (!is_learned).then_some(task.bounds),
             runs: self.planned_by_level().collect(),
@@ -419,10 +444,10 @@ impl Campaign {
         if task.level.is_none() {
             self.count_failure(&failure);
         }
-        if policy.ends_at_failure {
+        if self.policy().ends_at_failure {
             self.phase = CampaignPhase::Ended;
         }
-        Some(failure)
+        failure
     }
 }
 

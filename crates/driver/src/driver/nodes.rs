@@ -166,6 +166,10 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
         self.failure.is_some() || self.recorder.has_violation()
     }
 
+    fn unanswered_request(&self) -> Option<String> {
+        self.first_unanswered()
+    }
+
     fn used_services(&self) -> bool {
         self.services.requests() > 0
     }

@@ -1,6 +1,6 @@
 //! Diagnoses missing and invalid responses.
 
-use std::sync::atomic::Ordering;
+use std::{collections::BTreeSet, sync::atomic::Ordering};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::Outside;
@@ -99,6 +99,24 @@ impl<W: Workload> External<'_, W> {
             let what = format!("none of its first {unanswered} requests was answered");
             self.fail_unresponsive(FailureKind::Mute, node, &what, EXPECTATION);
         }
+    }
+
+    /// Describes the first delivered request without a response. Types that never got one are left out: a node may ignore what
+    /// it does not support.
+    pub(super) fn first_unanswered(&self) -> Option<String> {
+        let delivered = || self.requests.values().filter(|sent| sent.node.is_some());
+        let supported: BTreeSet<&str> = delivered()
+            .filter(|sent| sent.answered)
+            .map(|sent| self.codec.kind(&sent.context))
+            .collect();
+        let sent = delivered()
+            .find(|sent| !sent.answered && supported.contains(self.codec.kind(&sent.context)))?;
+        Some(format!(
+            "a {} (msg_id {} of {})",
+            self.codec.kind(&sent.context),
+            sent.msg_id,
+            self.client_name(sent.client)
+        ))
     }
 
     /// Fails when a node responded to none of its final reads, although all faults had ended: such a run could hide

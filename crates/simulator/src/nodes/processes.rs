@@ -66,6 +66,9 @@ pub trait Processes<M> {
     /// True when a node violated the protocol or died by itself: the run cannot continue.
     fn has_failed(&self) -> bool;
 
+    /// Describes the first request that a node has received and not responded to, among the types that have had a response.
+    fn unanswered_request(&self) -> Option<String>;
+
     /// Whether a node has sent a request to a service, such as `seq-kv`.
     fn used_services(&self) -> bool;
 

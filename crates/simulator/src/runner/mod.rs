@@ -18,6 +18,7 @@ mod shortfall;
 mod trace;
 
 pub use behaviours::Behaviours;
+pub use recovery::Stall;
 pub use shortfall::{LogLoss, Shortfall};
 pub use trace::{Trace, sends_omitted_message};
 
@@ -89,6 +90,10 @@ pub struct Run {
     pub first_final_read: usize,
     /// When the last planned operation ended, and with it all faults.
     pub healed: Nanos,
+    /// How the store failed to serve in the step of recovery, if it did.
+    pub stall: Option<Stall>,
+    /// Whether a violation or the failure of a node came in that step.
+    pub ends_in_recovery: bool,
     /// What happened that the history does not show.
     pub facts: OrderedCounts<Fact>,
     /// How often the clients reached their corner cases, and the nodes used their mechanisms, by name.
@@ -503,6 +508,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             traffic: self.simulation.traffic(),
             faults,
             healed: self.healed,
+            stall: None,
+            ends_in_recovery: false,
             facts,
             situations,
             load,

@@ -1,18 +1,22 @@
-//! Checks that a store serves again once all faults have ended.
+//! Checks that a store serves while no fault is in place.
 //!
-//! After the final reads, a client writes a new key and reads it back. It tries the nodes in turn, for as long as a run may
-//! settle. These operations are no part of the history, and stay in the trace only if they did not succeed. So a run that
-//! recovers is recorded exactly as it is without this step.
+//! After the final reads, a client writes a new key, and reads until it gets that write back. It tries the nodes in turn, for as
+//! long as a run may settle. These operations join the history only if they violate its claim, and stay in the trace only if
+//! they did not succeed. So a run that recovers is recorded exactly as it is without this step.
 
-use sibcheck_checkers::history::{Actions as _, FaultKind, Status};
+use std::fmt;
+
+use sibcheck_base::outside::Outside;
+use sibcheck_checkers::history::{Actions as _, FaultKind, FaultRecord, Status};
 use sibcheck_stores::Key;
 
 use super::{Alarm, Run, RunStage, Runner, Work, index};
 use crate::{
     facts::Fact,
     nodes::Nodes,
+    plans::Time,
     simulation::Nanos,
-    workloads::{Act, Clients, Schema as _, Workload, with_schema},
+    workloads::{Act, Call, Clients, Schema as _, Workload, with_schema},
 };
 
 /// The most pauses between attempts that fit into the time for recovery.
@@ -21,45 +25,136 @@ const PAUSES: u64 = 30;
 /// The fewest attempts at each node, however long they take.
 const MIN_ATTEMPTS: u32 = 2;
 
-impl Run {
-    /// Whether its recovery was checked, and did not succeed.
-    pub fn has_not_recovered(&self) -> bool {
-        self.facts.has(Fact::NotRecovered) && !self.machine_was_busy
+/// The least time for a first success in virtual time. No response has shown yet how long an election takes in this run.
+const MIN_WAIT_FOR_SERVICE: Nanos = Nanos::from_millis(60_000);
+
+/// How a store has failed to serve, although no fault was in place and it had time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stall {
+    /// It served before its faults, and not after them.
+    AfterFaults,
+    /// No fault had an effect, and no request succeeded.
+    FromStart,
+    /// No fault had an effect, and a lone node never responded to this request.
+    Unanswered(String),
+}
+
+impl Stall {
+    /// Its name in progress lines and in the marks of known bugs.
+    pub const fn label(&self) -> &'static str {
+        match self {
+            Self::AfterFaults => "no recovery",
+            Self::FromStart => "no service",
+            Self::Unanswered(_) => "no response",
+        }
     }
 }
 
+impl fmt::Display for Stall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AfterFaults => f.write_str(
+                "No recovery: after all faults had healed, no node served a write of a new key and a read that returned it\n\
+                 writes had succeeded before; look for a state that a fault enters, and that nothing leaves",
+            ),
+            Self::FromStart => f.write_str(
+                "No service: no request of a run succeeded, although no fault had an effect\n\
+                 other runs did serve; look for a start that can fail and is not repeated, such as an election",
+            ),
+            Self::Unanswered(request) => write!(
+                f,
+                "No response: a lone node never responded to {}, although no fault had an effect\n\
+                 it responded to others of that type; respond to every request, if only with an error",
+                Outside(request)
+            ),
+        }
+    }
+}
+
+/// What the attempts of the step have shown.
+#[derive(Default)]
+struct Attempts {
+    /// Whether a read returned the write.
+    has_returned: bool,
+    /// Whether a read succeeded without returning it.
+    has_missed: bool,
+}
+
 impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
-    /// Checks the recovery of a finished run if that applies, and adds the result to its facts.
+    /// Makes the step after a finished run if that applies, and adds the result to the run.
     pub(super) fn check_recovery(&mut self, run: &mut Run) {
-        if !self.capabilities.fault_rules.checks_recovery || !self.must_recover(run) {
+        let is_finished = run.first_final_read < self.history.operations.len()
+            && !self.nodes_have_failed()
+            && !self.is_hung();
+        if !self.capabilities.fault_rules.checks_recovery || !is_finished {
             return;
         }
-        let Some(write) = self.acknowledged_write(run) else {
+        let is_undisturbed =
+            self.nodes.processes().is_some() && self.history.faults.iter().all(had_no_effect);
+        let stall = if is_undisturbed && !self.has_served() {
+            Stall::FromStart
+        } else if is_undisturbed && let Some(request) = self.unanswered_request() {
+            Stall::Unanswered(request)
+        } else if self.must_recover() {
+            Stall::AfterFaults
+        } else {
             return;
         };
-        let history = &self.history;
-        let operations = history.operations.len();
-        let keys = history.keys.len();
-        let clients = history.clients.len();
+        let operations = self.history.operations.len();
+        let keys = self.history.keys.len();
+        let clients = self.history.clients.len();
         let events = self.simulation.trace_length();
         if let Some(processes) = self.nodes.processes_mut() {
             processes.end_plan();
         }
-        let has_recovered = self.serves_again(write);
+        let stall = if let Stall::Unanswered(_) = stall {
+            self.pause(self.time_to_recover());
+            self.unanswered_request().map(Stall::Unanswered)
+        } else {
+            let Some(write) = self.repeatable_write(run, stall == Stall::AfterFaults) else {
+                return;
+            };
+            let attempts = self.write_and_read_back(write);
+            if attempts.has_missed && self.is_violated_from(operations) {
+                return self.keep_operations(run);
+            }
+            if stall == Stall::FromStart {
+                (!self.has_served()).then_some(stall)
+            } else {
+                run.facts.note(Fact::Recovered, attempts.has_returned);
+                (!attempts.has_returned).then_some(stall)
+            }
+        };
         self.history.operations.truncate(operations);
         self.history.keys.truncate(keys);
+        run.ends_in_recovery = self.nodes_have_failed();
         // A run that has reached its limit of events shows nothing.
-        if has_recovered || self.cost() >= self.max_events {
+        if self.cost() < self.max_events {
+            run.stall = stall;
+        }
+        if run.stall.is_some() || run.ends_in_recovery {
+            run.facts.note(Fact::NotRecovered, true);
+        } else {
             self.history.clients.truncate(clients);
             self.simulation.truncate_trace(events);
-            run.facts.note(Fact::Recovered, has_recovered);
-        } else {
-            run.facts.note(Fact::NotRecovered, true);
         }
     }
 
-    /// Whether a run has served a read, and had its final reads after faults from all of which a correct store recovers by itself.
-    fn must_recover(&self, run: &Run) -> bool {
+    fn has_served(&self) -> bool {
+        let mut operations = self.history.operations.iter();
+        operations.any(|operation| operation.status == Status::Ok)
+    }
+
+    /// Describes a request that a lone node has left without a response. In a cluster, requests may block each other.
+    fn unanswered_request(&self) -> Option<String> {
+        if self.plan.nodes > 1 {
+            return None;
+        }
+        self.nodes.processes()?.unanswered_request()
+    }
+
+    /// Whether a run has served a read, and had faults from all of which a correct store recovers by itself.
+    fn must_recover(&self) -> bool {
         let faults = || self.history.faults.iter().map(|fault| &fault.kind);
         // A store may have lost its only copy, or may wait until its clock has caught up.
         let is_lasting = |kind: &FaultKind| {
@@ -69,11 +164,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             )
         };
         let mut operations = self.history.operations.iter();
-        run.first_final_read < operations.len()
-            && operations
-                .any(|operation| operation.status == Status::Ok && !operation.action.is_write())
-            && !self.nodes_have_failed()
-            && !self.is_hung()
+        operations.any(|operation| operation.status == Status::Ok && !operation.action.is_write())
             && !self.internal.is_damaged
             && faults().any(|kind| {
                 !matches!(
@@ -84,60 +175,88 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             && !faults().any(is_lasting)
     }
 
-    /// The act of the first acknowledged write that can be repeated on another key.
-    fn acknowledged_write(&self, run: &Run) -> Option<Act> {
+    /// The act of the first write that can be repeated on another key, among the acknowledged ones or among all.
+    fn repeatable_write(&self, run: &Run, only_acknowledged: bool) -> Option<Act> {
         let done = run.steps.iter().zip(&self.history.operations);
-        done.filter(|(_, operation)| operation.status == Status::Ok && operation.action.is_write())
-            .map(|((client, step), _)| self.plan.clients[*client][*step].act)
-            .find(|act| plain_write(*act, 0).is_some())
+        done.filter(|(_, operation)| {
+            !only_acknowledged || operation.status == Status::Ok && operation.action.is_write()
+        })
+        .map(|((client, step), _)| self.plan.clients[*client][*step].act)
+        .find(|act| plain_write(*act, 0).is_some())
     }
 
-    /// Whether a write like this one, and then a read of its key, succeed in time.
-    fn serves_again(&mut self, write: Act) -> bool {
+    /// How long a store may take to acknowledge a write, and then to return it.
+    fn time_to_recover(&self) -> Nanos {
         let span = self.plan.settle_ns + self.longest_convergence();
-        let deadline = self.simulation.now() + span;
+        if self.plan.time == Time::Virtual && !self.has_served() {
+            return span.max(MIN_WAIT_FOR_SERVICE);
+        }
+        span
+    }
+
+    /// Makes a write like this one, and reads its key until the write is returned or the time is over.
+    fn write_and_read_back(&mut self, write: Act) -> Attempts {
+        let span = self.time_to_recover();
+        let mut deadline = self.simulation.now() + span;
+        let mut min_attempts = MIN_ATTEMPTS * self.plan.nodes;
         // A correct store need not serve while its links are slower than its timeouts.
         self.simulation.speed_up();
         self.add_client(Work::Recovery);
         let client = self.clients.len() - 1;
+        let mut attempts = Attempts::default();
         let mut written = None;
         for attempt in 0.. {
             let node = attempt % self.plan.nodes;
             if written.is_none() {
                 written = self.write_new_key(client, node, write);
+                if written.is_some() {
+                    // Under a weak claim, the write may need all of that time to become visible.
+                    deadline = self.simulation.now() + span;
+                    min_attempts += attempt;
+                }
             }
-            if written.is_some_and(|key| self.read_key(client, node, key)) {
-                return true;
+            if let Some(write) = written
+                && let Some(has_returned) = self.read_back(write, node)
+            {
+                attempts.has_returned = has_returned;
+                attempts.has_missed |= !has_returned;
             }
-            let is_late =
-                attempt + 1 >= MIN_ATTEMPTS * self.plan.nodes && self.simulation.now() >= deadline;
-            if is_late || self.stage != RunStage::Done {
+            let is_late = attempt + 1 >= min_attempts && self.simulation.now() >= deadline;
+            if attempts.has_returned || is_late || self.stage != RunStage::Done {
                 break;
             }
-            let resume = self.simulation.now() + Nanos(span.0 / PAUSES);
-            self.simulation.set_alarm(resume, Alarm::Settled.pack());
-            self.stage = RunStage::Recovery;
-            self.handle_events();
+            self.pause(Nanos(span.0 / PAUSES));
         }
-        false
+        attempts
     }
 
-    /// Writes a key that no operation has used, and returns it if that succeeds. An earlier attempt may have left a lock on its own.
-    fn write_new_key(&mut self, client: usize, node: u32, write: Act) -> Option<u32> {
-        let (key, name) = (index(self.history.keys.len()), self.unused_key()?);
+    /// Lets the nodes run without any request.
+    fn pause(&mut self, span: Nanos) {
+        let resume = self.simulation.now() + span;
+        self.simulation.set_alarm(resume, Alarm::Settled.pack());
+        self.stage = RunStage::Recovery;
+        self.handle_events();
+    }
+
+    /// Writes a key that no operation has used, and returns the call if it succeeds. An earlier attempt may have left a lock on its own.
+    fn write_new_key(&mut self, client: usize, node: u32, write: Act) -> Option<Call> {
+        let key = index(self.history.keys.len());
+        let name = self.unused_key()?;
         let act = plain_write(write, key)?.try_into().ok()?;
-        self.client_state.add_key(&name);
+        let act = self.client_state.prepare_write(&name, act);
         self.history.keys.push(name);
         let call = self.next_call(client, key);
         let invocation = self.client_state.begin(call, act, &self.history.operations);
         self.succeeds(|runner| runner.invoke(call, node, invocation))
-            .then_some(key)
+            .then_some(call)
     }
 
-    fn read_key(&mut self, client: usize, node: u32, key: u32) -> bool {
-        let call = self.next_call(client, key);
+    /// Reads the key of a write, and returns whether the result has that write; `None` if the read did not succeed.
+    fn read_back(&mut self, write: Call, node: u32) -> Option<bool> {
+        let call = self.next_call(write.client, write.key);
         let invocation = self.client_state.final_read(call);
         self.succeeds(|runner| runner.invoke(call, node, invocation))
+            .then(|| self.client_state.returns_write(&self.history, write))
     }
 
     /// Begins an operation, waits for its end, and returns whether it has succeeded.
@@ -151,6 +270,27 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             .is_some_and(|operation| operation.status == Status::Ok)
     }
 
+    /// Whether the history violates its claim, and would not without the operations from this position on. None of its reads
+    /// counts as final here, since the cluster has not settled after the write.
+    fn is_violated_from(&mut self, first: usize) -> bool {
+        if !self.has_safety_violation() {
+            return false;
+        }
+        let later = self.history.operations.split_off(first);
+        let was_violated = self.has_safety_violation();
+        self.history.operations.extend(later);
+        !was_violated
+    }
+
+    /// Leaves the operations of the step in the history. Like any run that a violation has ended, it then has no final reads.
+    fn keep_operations(&mut self, run: &mut Run) {
+        self.client_state
+            .demote_final_reads(&mut self.history.operations);
+        self.history.tables = self.client_state.tables();
+        run.first_final_read = self.history.operations.len();
+        run.ends_in_recovery = true;
+    }
+
     /// A plain key that the run does not have yet.
     fn unused_key(&self) -> Option<Key> {
         let of_dialect = |at| with_schema!(self.plan.program.as_ref()?.schema(), Own, schema => schema.plain_key(at));
@@ -159,6 +299,20 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             .map(|at| of_dialect(at).unwrap_or_else(|| W::plain_key(at)));
         keys.find(|key| !known.contains(key))
     }
+}
+
+/// Whether a fault has changed nothing. One that hits a node may have lost a request, which no record shows.
+fn had_no_effect(fault: &FaultRecord) -> bool {
+    let is_of_network = matches!(
+        fault.kind,
+        FaultKind::Reorder
+            | FaultKind::Loss
+            | FaultKind::ClientLoss
+            | FaultKind::ServiceLoss
+            | FaultKind::Duplicate
+            | FaultKind::Partition(_)
+    );
+    is_of_network && !fault.may_have_affected()
 }
 
 /// The write of one value that an act has, for a client that has seen nothing and for this key.

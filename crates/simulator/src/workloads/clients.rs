@@ -61,8 +61,13 @@ pub trait Clients<W: Workload> {
     /// Creates clients that have seen nothing.
     fn new(setup: RunSetup<'_>, behaviour: W::Behaviour) -> Self;
 
-    /// Adds a key after those of the plan.
-    fn add_key(&mut self, _key: &Key) {}
+    /// Adds a key after those of the plan, and returns a write like this one that a read can tell from all earlier writes.
+    fn prepare_write(&mut self, _key: &Key, write: W::Act) -> W::Act {
+        write
+    }
+
+    /// Whether the last operation of a history, a successful read of that key, returns such a write.
+    fn returns_write(&mut self, history: &History<W::Object>, write: Call) -> bool;
 
     /// Returns the next request of an operation that takes several. After the last one, `reply` is that to the whole operation.
     fn follow_up(&mut self, _call: Call, _reply: &mut W::Reply) -> Option<W::Payload> {
@@ -77,7 +82,7 @@ pub trait Clients<W: Workload> {
     /// Completes the header of the history.
     fn complete_header(&self, header: &mut Header);
 
-    /// Returns the tables that the recorded actions refer to by number. Called when the run is over.
+    /// Returns the tables that the recorded actions refer to by number.
     fn tables(&mut self) -> <W::Object as Actions>::Tables;
 
     /// Begins a client's step.

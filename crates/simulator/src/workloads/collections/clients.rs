@@ -18,7 +18,7 @@ use super::{
     spec,
     store_tasks::{Conversation, LAST_TIMESTAMP},
 };
-use crate::workloads::{self, Dialect, Invocation, RunSetup};
+use crate::workloads::{self, Dialect, Invocation, RunSetup, Workload as _};
 
 /// One operation, as it is recorded.
 type CallOperation = history::Operation<Action>;
@@ -104,9 +104,40 @@ impl workloads::Clients<Collections> for Clients {
         }
     }
 
-    fn add_key(&mut self, key: &Key) {
+    fn prepare_write(&mut self, key: &Key, write: Act) -> Act {
         self.keys.push(key.clone());
         self.written.push(0);
+        if !matches!(self.model, Model::Broadcast | Model::GSet) {
+            return write;
+        }
+        // A set has no keys, so the element has to be new.
+        let position = self.values.len();
+        let mut elements = (position..=2 * position).map(|at| Collections::plain_value(at, true));
+        let element = elements.find(|element| !self.values.contains(element));
+        self.values.extend(element);
+        Act {
+            value: u32::try_from(position).ok(),
+            ..write
+        }
+    }
+
+    fn returns_write(&mut self, history: &CollectionHistory, write: workloads::Call) -> bool {
+        let Some((read, earlier)) = history.operations.split_last() else {
+            return true;
+        };
+        let key = self.keys.get(write.key as usize).map_or("", Key::as_str);
+        match self.model {
+            Model::Transactions => returns_first_write(&read.action.response.to_json(), key),
+            Model::Kafka => {
+                let polled = self.next_offsets.get(&write.client);
+                polled.is_some_and(|offsets| offsets.contains_key(key))
+            }
+            _ => {
+                let mut history = history.clone();
+                self.demote_final_reads(&mut history.operations[..earlier.len()]);
+                !self.misses_writes(&history)
+            }
+        }
     }
 
     fn follow_up(&mut self, call: workloads::Call, reply: &mut Reply) -> Option<CallPayload> {
@@ -324,6 +355,18 @@ fn violated(history: &CollectionHistory) -> Vec<Invariant> {
         .flat_map(|verdict| verdict.violations)
         .map(|violation| violation.invariant)
         .collect()
+}
+
+/// Whether the response to a lone read of a key has the first value that transactions write to it, or does not tell.
+fn returns_first_write(response: &Json, key: &str) -> bool {
+    let Some(entry) = response.get(0).or_else(|| response.get(key)) else {
+        return true;
+    };
+    match entry.get("value").unwrap_or(entry) {
+        Json::Null => false,
+        Json::Array(list) => !list.is_empty(),
+        value => value.as_u64().is_none_or(|value| value == 1),
+    }
 }
 
 fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Collections> {

@@ -83,10 +83,10 @@ impl workloads::Clients<Registers> for Clients {
 
     fn tables(&mut self) -> Tables {
         Tables {
-            values: std::mem::take(&mut self.interner).into_values(),
+            values: self.interner.clone().into_values(),
             initial: self.initial,
-            final_reads: std::mem::take(&mut self.final_reads),
-            most_stale: std::mem::take(&mut self.staleness_bounds),
+            final_reads: self.final_reads.clone(),
+            most_stale: self.staleness_bounds.clone(),
         }
     }
 
@@ -135,6 +135,14 @@ impl workloads::Clients<Registers> for Clients {
             .and_then(|claim| check_claim(&history, claim, budget).ok());
         let violations = verdict.into_iter().flat_map(|verdict| verdict.violations);
         violations.map(|violation| violation.invariant).collect()
+    }
+
+    fn returns_write(&mut self, history: &RegisterHistory, write: Call) -> bool {
+        let read = history.operations.last().map(|read| read.action);
+        matches!(
+            (history.operations[write.op.at()].action, read),
+            (Action::Write(written), Some(Action::Read(Some(returned)))) if written == returned
+        )
     }
 
     fn final_read_result(&self, action: &Action) -> String {

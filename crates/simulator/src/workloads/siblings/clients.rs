@@ -126,6 +126,17 @@ impl workloads::Clients<Siblings> for Clients {
         }
     }
 
+    fn returns_write(&mut self, history: &History, write: Call) -> bool {
+        let read = history.operations.last().map(|read| &read.action);
+        let (Action::Write(write), Some(Action::Read(read))) =
+            (&history.operations[write.op.at()].action, read)
+        else {
+            return true;
+        };
+        let mut siblings = read.siblings.iter();
+        siblings.any(|sibling| sibling.value.data == write.value.data)
+    }
+
     fn final_read_result(&self, action: &Action) -> String {
         let Action::Read(read) = action else {
             return String::new();
