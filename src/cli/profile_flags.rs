@@ -49,7 +49,7 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     replace_disks: Option<bool>,
 
-    /// Declare that the store serves again once all faults have ended, or with =false do not test that [default: tested; for a
+    /// Declare that the store serves while no fault is in place, or with =false do not test that [default: tested; for a
     /// program a failure is conditional]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     recovers: Option<bool>,

@@ -203,7 +203,7 @@ fn explanation(rule: &Rule) -> String {
         }
         Guarantee::Survives(fault) => format!("add {:?}", fault.name()),
         Guarantee::Recovery => {
-            return "If it serves nothing after a fault, the result is UNKNOWN. To make that a failure, add recovers = true.".to_owned();
+            return "If it stops serving while no fault is in place, the result is UNKNOWN. To make that a failure, add recovers = true.".to_owned();
         }
         Guarantee::Quorum => "write claim = \"quorum\"".to_owned(),
         Guarantee::ReplacedDisks => "add the line replace-disks = true".to_owned(),

@@ -205,9 +205,10 @@ pub(super) fn can_occur(fault: FaultName, options: &Options, shape: &Shape) -> b
             || shape.program.as_ref().is_none_or(has_membership))
 }
 
-/// Whether a program has state to serve, and the timers that it may need to recover.
+/// Whether a program has shared state or a lone node that must serve, and the timers that it may need for that.
 pub(super) fn can_recover(shape: &Shape) -> bool {
-    shape.time != Time::Lockstep && shape.program.as_ref().is_none_or(Dialect::has_shared_state)
+    shape.time != Time::Lockstep
+        && (shape.nodes == 1 || shape.program.as_ref().is_none_or(Dialect::has_shared_state))
 }
 
 /// Puts the options for transactions into their dialect, and refuses them for any other.

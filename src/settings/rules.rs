@@ -153,7 +153,7 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Recovery, is_guess: true, level: Cheap,
-        evidence: "a store that has served before a fault is expected to serve after it",
+        evidence: "a store is expected to serve while no fault is in place",
         applies: |input| input.options.schedule.steady_for.is_none(),
     },
 ];

@@ -290,7 +290,7 @@ fn has_aspect(proof: &Proof, aspect: Aspect) -> bool {
     match aspect {
         Aspect::Replication => plan.nodes > 1,
         Aspect::Fault(name) => plan.faults.iter().any(|fault| fault.what.name() == name),
-        Aspect::Recovery => proof.breach == Some(Breach::NoRecovery),
+        Aspect::Recovery => matches!(proof.breach, Some(Breach::Stall(_))),
     }
 }
 

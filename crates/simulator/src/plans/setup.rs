@@ -75,7 +75,7 @@ pub enum Guarantee {
     ReplacedDisks,
     /// It survives a fault.
     Survives(FaultName),
-    /// It serves again once all faults have ended.
+    /// It serves while no fault is in place: without faults, and once all have ended.
     Recovery,
 }
 
@@ -91,7 +91,7 @@ impl fmt::Display for Guarantee {
         match self {
             Self::Quorum => f.write_str("the claim quorum"),
             Self::ReplacedDisks => f.write_str("the fault disk-loss or old-disk"),
-            Self::Recovery => f.write_str("the promise to recover"),
+            Self::Recovery => f.write_str("the promise to recover and respond"),
             Self::Survives(fault) => write!(f, "the fault {}", fault.name()),
         }
     }
