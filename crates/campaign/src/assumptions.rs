@@ -65,7 +65,7 @@ impl Assumptions {
     }
 
     /// Removes the guarantees from a failing plan that its failure does not need, and returns the others. This takes at
-    /// most one run.
+    /// most two runs.
     #[must_use]
     pub fn needed_by(
         &self,
@@ -101,6 +101,9 @@ impl Assumptions {
     /// Does that for the faults and the claim.
     fn narrow_plan(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
         let is_claim = |guarantee: &Guarantee| *guarantee == Guarantee::Quorum;
+        let lacks_recovery = observed.lacks_recovery();
+        let is_alike =
+            |run: &ObservedRun| run.is_finding() && (lacks_recovery || !run.lacks_recovery());
         if !self.guarantees.iter().all(is_claim) {
             let mut certain = plan.clone();
             certain
@@ -112,9 +115,6 @@ impl Assumptions {
                 subject.run(&certain, Purpose::Repeat).ok()
             };
             let used = self.used_by(plan);
-            let is_alike = |run: &ObservedRun| {
-                run.is_finding() && (observed.lacks_recovery() || !run.lacks_recovery())
-            };
             if let Some(run) = run.filter(is_alike) {
                 (*plan, *observed) = (certain, run);
                 self.guarantees.retain(is_claim);
@@ -125,13 +125,26 @@ impl Assumptions {
         if self.guarantees.iter().any(is_claim) {
             let weaker = Plan {
                 claim: Claim::Eventual,
+                violated: None,
                 ..plan.clone()
             };
             let run = observed.run.against(&weaker).map(|run| ObservedRun {
                 run,
                 ..observed.clone()
             });
-            if let Some(run) = run.filter(ObservedRun::is_finding) {
+            // A run that has ended at its violation lacks the final reads, which may violate the weaker claim.
+            let has_final_reads = observed
+                .run
+                .operations()
+                .nth(observed.run.record.first_final_read)
+                .is_some();
+            let run = match run.filter(is_alike) {
+                None if !has_final_reads => {
+                    subject.run(&weaker, Purpose::Repeat).ok().filter(is_alike)
+                }
+                run => run,
+            };
+            if let Some(run) = run {
                 (*plan, *observed) = (weaker, run);
                 self.guarantees.retain(|guarantee| !is_claim(guarantee));
             }
