@@ -46,11 +46,11 @@ pub(super) fn faults() -> String {
         list(kinds.map(FaultName::name))
     };
     format!(
-        "The faults to inject, separated by commas, or `none`, or `all`. A leading + adds them to the default, as in \
-         +power-loss.\n\nCommon faults: {}.\nOther faults: {}.\n\n\
+        "The faults to inject, separated by commas, or `none`, or `all`. +NAME adds a fault to the default, and -NAME \
+         declines one, as in +loss,-power-loss.\n\nCommon faults: {}.\nOther faults: {}.\n\n\
          For a built-in store, `all` is the default, and means every fault that the store tolerates. For a program, `all` \
          means the common faults except client-loss, and actions. A program's default is reorder, partition, the actions that \
-         its nodes offer, and the faults that probes show it is built for.",
+         its nodes offer, restarts if it keeps its state in files, and other faults that it is built for.",
         names(false),
         names(true)
     )

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 use super::{Failure, lists};
 use crate::{
     profile::values::{self, MAX_OPERATIONS},
-    settings::{ClaimOrLevel, NamedDialect, Options, Period, StartDate, TimeMode},
+    settings::{ClaimOrLevel, FaultChanges, NamedDialect, Options, Period, StartDate, TimeMode},
 };
 
 /// What a store or program is and promises.
@@ -42,7 +42,7 @@ pub(super) struct ProfileFlags {
     ))]
     claim: Option<ClaimOrLevel>,
 
-    #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', allow_hyphen_values = true, help = lists::faults())]
     faults: Vec<String>,
 
     /// Declare that a node may restart with an empty or old disk once its writes are on other nodes
@@ -208,9 +208,9 @@ impl NetworkFlags {
 
 impl ProfileFlags {
     pub(super) fn options(&self) -> Result<Options, Failure> {
-        let added_faults = values::added_faults(&self.faults).map_err(Failure::usage)?;
+        let changes = FaultChanges::parse(&self.faults).map_err(Failure::usage)?;
         let mut faults = None;
-        if added_faults.is_empty() && !self.faults.is_empty() {
+        if changes == FaultChanges::default() && !self.faults.is_empty() {
             faults = Some(values::faults(&self.faults).map_err(Failure::usage)?);
         }
         Ok(Options {
@@ -234,7 +234,8 @@ impl ProfileFlags {
             max_txn_length: self.max_txn_length,
             node_names: self.node_names.clone(),
             faults,
-            added_faults,
+            added_faults: changes.added,
+            declined_faults: changes.declined,
             ..self.network.options()?
         })
     }

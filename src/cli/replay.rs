@@ -33,7 +33,7 @@ use crate::{
     observer::Observer,
     profile::PLANS_FOLDER,
     replay::{CaseSource, ReplayCase, Worker, evidence::RunRecorder, to_failure},
-    settings::{Options, Profile, TimeMode},
+    settings::{FaultChanges, Options, Profile, TimeMode},
     subjects::{
         program::{SelectedProgram, has_fallen_back},
         replayer::{Programs, Replayer},
@@ -106,6 +106,15 @@ pub(super) struct Arguments {
     #[arg(long)]
     time: Option<TimeMode>,
 
+    /// +NAME demands that a program survives a fault that was only guessed; -NAME takes the fault out of its plans
+    #[arg(
+        long,
+        value_name = "CHANGES",
+        value_delimiter = ',',
+        allow_hyphen_values = true
+    )]
+    faults: Vec<String>,
+
     #[command(flatten)]
     setup: NetworkFlags,
 
@@ -171,7 +180,15 @@ impl Arguments {
 
     /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
     fn sources(&self, folder: &Path, line: &CommandLine) -> Result<Vec<CaseSource>, Failure> {
+        let changes = FaultChanges::parse(&self.faults).map_err(Failure::usage)?;
+        if changes == FaultChanges::default() && !self.faults.is_empty() {
+            return Err(Failure::usage(
+                "--faults: a saved plan has its own faults; give +NAME or -NAME",
+            ));
+        }
         let overrides = Options {
+            added_faults: changes.added,
+            declined_faults: changes.declined,
             node_names: self.node_names.clone(),
             time: self.time,
             ..self.setup.options()?

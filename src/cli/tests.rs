@@ -26,7 +26,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("library", &["clock.py", "--x.py"]), ("call-timeout", &["3s", "1500ms"]),
     ("dialect", &["vc", "lin-kv+join", concat!(env!("CARGO_MANIFEST_DIR"), "/examples/dialects/basket.toml")]),
     ("nodes", &["1", "5"]), ("claim", &["eventual", "causal", "serializable"]),
-    ("faults", &["all", "none", "crash,partition", "loss", "+pause,+crash"]), ("replace-disks", &["", "false"]),
+    ("faults", &["all", "none", "crash,partition", "loss", "+pause,+crash", "-power-loss", "+pause,-stop,crash"]), ("replace-disks", &["", "false"]),
     ("recovers", &["", "false"]),
     ("log-never", &["panicked at"]), ("log-agree", &[r"term (?<key>\d+)"]), ("log-sometimes", &["it's, a"]),
     ("replica-monotonic", &["", "false"]), ("strict", &["true", "false"]), ("time", &["auto", "virtual"]),

@@ -52,9 +52,8 @@ fn flags_of(options: &Options) -> Flags {
         WantedFaults::All => Some("all".to_owned()),
         WantedFaults::Named(faults) => Some(fault_names(faults).join(",")),
     });
-    let added = &options.added_faults;
-    let faults = faults
-        .or_else(|| (!added.is_empty()).then(|| format!("+{}", fault_names(added).join(","))));
+    let changes = options.fault_changes().names();
+    let faults = faults.or_else(|| (!changes.is_empty()).then(|| changes.join(",")));
     Flags::default()
         .switch("all-faults-at-once", options.all_faults_at_once)
         .value("ops", options.ops)

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use crate::settings::{NamedDialect, Period, StartDate, TimeMode};
+use crate::settings::{FaultChanges, NamedDialect, Period, StartDate, TimeMode};
 
 /// The most operations in a run.
 pub(crate) const MAX_OPERATIONS: u32 = 100_000;
@@ -130,28 +130,55 @@ pub(crate) fn faults(names: &[String]) -> Result<WantedFaults, String> {
     })
 }
 
-/// Parses names of faults if the first has a plus sign, which adds them to those that would be chosen. Otherwise there are none.
-pub(crate) fn added_faults(names: &[String]) -> Result<Vec<FaultName>, String> {
-    let has_sign = |name: &String| name.starts_with('+');
-    if !names.first().is_some_and(has_sign) {
-        return match names.iter().find(|name| has_sign(name)) {
-            Some(name) => Err(format!(
-                "--faults: {name:?} adds a fault, but the list replaces all; put the + before its first name, or drop it"
-            )),
-            None => Ok(Vec::new()),
-        };
-    }
-    let names: Vec<_> = names
-        .iter()
-        .map(|name| name.strip_prefix('+').unwrap_or(name).to_owned())
-        .collect();
-    match faults(&names)? {
-        WantedFaults::Named(mut added) if !added.is_empty() => {
-            added.order();
-            added.dedup();
-            Ok(added)
+impl FaultChanges {
+    /// Parses names of faults if the first has a sign; otherwise there are no changes. A name without a sign has that of the
+    /// name before it, as in `+pause,crash,-power-loss`.
+    pub(crate) fn parse(names: &[String]) -> Result<Self, String> {
+        let has_sign = |name: &String| name.starts_with(['+', '-']);
+        let mut changes = Self::default();
+        if !names.first().is_some_and(has_sign) {
+            return match names.iter().find(|name| has_sign(name)) {
+                Some(name) => Err(format!(
+                    "--faults: {name:?} changes the default, but the list replaces it; put a + or - before its first name, or drop the sign"
+                )),
+                None => Ok(changes),
+            };
         }
-        _ => Err("--faults: all and none cannot be added; drop the +".to_owned()),
+        let mut adds = false;
+        for name in names {
+            if has_sign(name) {
+                adds = name.starts_with('+');
+            }
+            let name = name.strip_prefix(['+', '-']).unwrap_or(name);
+            let named = match faults(&[name.to_owned()])? {
+                WantedFaults::Named(named) if !named.is_empty() => named,
+                _ => {
+                    return Err(
+                        "--faults: all and none cannot be added or declined; drop the sign"
+                            .to_owned(),
+                    );
+                }
+            };
+            let list = if adds {
+                &mut changes.added
+            } else {
+                &mut changes.declined
+            };
+            list.extend(named);
+            list.order();
+            list.dedup();
+        }
+        match changes
+            .added
+            .iter()
+            .find(|fault| changes.declined.contains(fault))
+        {
+            Some(fault) => Err(format!(
+                "--faults: {} is both added and declined; drop one of the two",
+                fault.name()
+            )),
+            None => Ok(changes),
+        }
     }
 }
 

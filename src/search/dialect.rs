@@ -3,7 +3,6 @@
 
 use std::rc::Rc;
 
-use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
@@ -20,8 +19,8 @@ use super::{
 use crate::{
     finding::PlanFinding,
     job::Job,
-    profile::{list, values::fault_names},
-    settings::{NamedDialect, PlanScope, PreparedProgram, Rule, Settings},
+    profile::list,
+    settings::{FaultChanges, NamedDialect, PlanScope, PreparedProgram, RESTARTS, Rule, Settings},
     subjects::{program::SelectedProgram, replayer::Replayer},
 };
 
@@ -133,7 +132,7 @@ impl<'a> DialectSearch<'a> {
         let program = self.program;
         let prepared = &self.prepared;
         for mut checked in take_results(&mut self.engine, |checked, finding| {
-            add_inferences(checked, finding, &prepared.settings);
+            add_inferences(checked, finding, prepared);
         }) {
             let campaign = &self.engine.target.campaign;
             add_figures(&mut checked, program, prepared, campaign);
@@ -219,8 +218,9 @@ fn is_same_dialect(one: &Dialect, other: &Dialect) -> bool {
 fn add_inferences(
     checked: &mut SubjectResult,
     PlanFinding { proof, needs, .. }: &mut PlanFinding,
-    settings: &Settings,
+    prepared: &PreparedProgram,
 ) {
+    let settings = &prepared.settings;
     let inferred = Assumptions {
         guarantees: settings
             .inferred
@@ -232,7 +232,7 @@ fn add_inferences(
     let used = inferred.used_by(&proof.shrunk.plan);
     for rule in &settings.inferred {
         if needs.guarantees.contains(&rule.guarantee) {
-            checked.basis.conditions.push(condition(rule, settings));
+            checked.basis.conditions.push(condition(rule, prepared));
         } else if used.contains(&rule.guarantee) {
             proof
                 .notes
@@ -251,7 +251,7 @@ pub(super) fn inference(rule: &Rule) -> String {
 }
 
 /// A guess, with the settings that declare and disclaim it.
-fn condition(rule: &Rule, settings: &Settings) -> Condition {
+fn condition(rule: &Rule, prepared: &PreparedProgram) -> Condition {
     let setting = |holds: bool| {
         let (line, flag) = match rule.guarantee {
             Guarantee::Quorum => {
@@ -264,13 +264,23 @@ fn condition(rule: &Rule, settings: &Settings) -> Condition {
             ),
             Guarantee::Recovery => (format!("recovers = {holds}"), format!("--recovers={holds}")),
             Guarantee::Survives(fault) => {
-                let mut faults = settings.certain().faults;
-                faults.retain(|fault| *fault != FaultName::Actions);
-                faults.extend(holds.then_some(fault));
-                let names = fault_names(&faults);
+                let mut changes = FaultChanges::default();
+                if holds {
+                    changes.added.push(fault);
+                } else {
+                    // A probe has seen each of these fail, so one setting declines them all.
+                    let guesses = prepared.settings.guesses();
+                    let is_guess = |fault: &_| guesses.contains(&Guarantee::Survives(*fault));
+                    changes
+                        .declined
+                        .extend(RESTARTS.into_iter().filter(is_guess));
+                }
+                let all = changes
+                    .or(&prepared.details.declared.fault_changes())
+                    .names();
                 (
-                    format!("faults = {}", list(names.clone())),
-                    format!("--faults {}", names.join(",")),
+                    format!("faults = {}", list(all.iter().map(String::as_str))),
+                    format!("--faults {}", changes.names().join(",")),
                 )
             }
         };

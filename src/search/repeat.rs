@@ -247,6 +247,7 @@ fn with_capabilities(
         ops: size.map(|size| size.operations),
         faults,
         added_faults,
+        declined_faults: declared.declined_faults.clone(),
         all_faults_at_once: declared.all_faults_at_once,
         ..of_program(prepared, &shape)
     };

@@ -178,6 +178,7 @@ fn bounds(
     };
     faults.extend(&options.added_faults);
     faults.retain(|fault| !fault.is_internal() && can_occur(*fault, options, &shape));
+    faults.retain(|fault| !options.declined_faults.contains(fault));
     // The plans must not depend on the order in which faults are named.
     faults.order();
     faults.dedup();

@@ -1,10 +1,10 @@
 //! Why the plans of a search leave something out. The report adds what became of the rest.
 
 use sibcheck_campaign::Planner as _;
-use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
+use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_results::{
     Aspect, CoverageRow,
-    RowState::{self, DoesNotApply, NotPromised, NotRequested, NotTested},
+    RowState::{self, DoesNotApply, Failed, NotRequested, NotTested},
 };
 use sibcheck_simulator::{
     plans::{Guarantee, Shape, Time},
@@ -13,12 +13,15 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    Fact, Options, PreparedProgram, Topic,
+    Fact, Options, PreparedProgram, RESTARTS, Topic,
     validation::{has_membership, validate_fault},
 };
 
 /// A state, and its reason.
 type Reason = (RowState, String);
+
+/// The reason of a guess that a finding has refuted.
+const CONDITIONAL: &str = "a conditional finding needs it";
 
 /// A subject, and what its plans have.
 pub(crate) struct PlanScope<'a> {
@@ -134,19 +137,16 @@ impl<'a> PlanScope<'a> {
             if needs_virtual { "--time virtual " } else { "" }
         );
         if self.is_refuted(|guess| guess.permits(fault)) {
-            return (
-                NotPromised,
-                format!("a finding needs it; to demand it: {flags}"),
-            );
+            return (Failed, format!("{CONDITIONAL}; to demand it: {flags}"));
         }
-        match self.probe_of(fault) {
-            Some((what, Ok(()))) => (
-                NotPromised,
-                format!("it did not survive {what} in a trial run; to demand it: {flags}"),
-            ),
-            Some((_, Err(why))) => (NotTested, format!("{why}; to test it: {flags}")),
-            None => (NotRequested, format!("to test it: {flags}")),
-        }
+        let (state, why) = if self.options.declined_faults.contains(&fault) {
+            (NotRequested, "it was declined".to_owned())
+        } else if let Some(reason) = self.why_no_restart(fault) {
+            reason
+        } else {
+            return (NotRequested, format!("to test it: {flags}"));
+        };
+        (state, format!("{why}; to test it: {flags}"))
     }
 
     /// Whether no node of a program offers actions, and nobody has requested them.
@@ -160,33 +160,41 @@ impl<'a> PlanScope<'a> {
                 .contains(&FaultName::Actions)
     }
 
-    /// The fault that a probe saw the program not survive and that is no worse than this one, or else why a probe has no answer.
-    fn probe_of(&self, fault: FaultName) -> Option<(&'static str, Result<(), Inconclusive>)> {
-        let restart = (Experiment::LateRestart, "a restart");
-        let crash = (Experiment::Kill, "a crash");
-        let experiments: &[_] = match fault {
-            FaultName::Stop => &[restart, (Experiment::Restart, "a restart")],
-            FaultName::Crash => &[restart, crash],
-            FaultName::PowerLoss => &[restart, crash, (Experiment::PowerLoss, "a power loss")],
-            _ => &[],
+    /// Why a program does not get a kind of restart, if probes have decided that.
+    fn why_no_restart(&self, fault: FaultName) -> Option<Reason> {
+        let (prepared, _) = self.program?;
+        if !RESTARTS.contains(&fault) || self.options.listed_faults().is_some() {
+            return None;
+        }
+        let result = |experiment| prepared.facts.experiments.get(&experiment).copied();
+        let is_traced = self.shape.time == Time::Virtual;
+        let (state, why) = match (result(Experiment::Persistence), result(Experiment::Kill)) {
+            _ if prepared.settings.faults.contains(&fault) => {
+                (NotTested, "a conditional finding needs a milder restart")
+            }
+            (Some(Ok(true)), _) | (_, Some(Ok(true)))
+                if fault.in_virtual_time().is_some() && !is_traced =>
+            {
+                (NotTested, "it needs virtual time")
+            }
+            (Some(Ok(true)), _) | (_, Some(Ok(true))) | (None, None) => return None,
+            (Some(Ok(false)), _) if is_traced => (
+                DoesNotApply,
+                "no file that changes with writes is synced, or read at a restart",
+            ),
+            (Some(Ok(false)), _) | (None, Some(Ok(false))) => {
+                (DoesNotApply, "no write survived a restart")
+            }
+            (Some(Err(why)), _) | (None, Some(Err(why))) => {
+                return Some((NotTested, why.to_string()));
+            }
         };
-        let (prepared, _) = self.program.filter(|_| self.has_shared_state())?;
-        let results = || {
-            experiments.iter().filter_map(|(experiment, what)| {
-                Some((*what, *prepared.facts.experiments.get(experiment)?))
-            })
-        };
-        let broken = results().find(|(_, result)| *result == Ok(false));
-        let (what, result) = broken.or_else(|| results().find(|(_, result)| result.is_err()))?;
-        Some((what, result.map(|_| ())))
+        Some((state, why.to_owned()))
     }
 
     fn why_no_recovery(&self) -> Reason {
         if self.is_refuted(|guess| *guess == Guarantee::Recovery) {
-            (
-                NotPromised,
-                "a finding needs it; to demand it: --recovers".to_owned(),
-            )
+            (Failed, format!("{CONDITIONAL}; to demand it: --recovers"))
         } else if !self.has_shared_state() {
             (DoesNotApply, "the nodes have no state to share".to_owned())
         } else if self.shape.time == Time::Lockstep && self.options.recovers != Some(false) {

@@ -14,8 +14,8 @@ use sibcheck_simulator::{
 
 use super::{facts::Facts, rules::RuleInput};
 
-/// Runs the experiments that the rules need, and enters their results in `facts`. Those that also hold for the program's
-/// other dialects are added to `storage`.
+/// Runs the experiments that the rules need, and enters their results in `facts`. Those that also hold for the other
+/// dialects on the same leader's log are added to `storage`.
 pub(super) fn run_experiments(
     subject: &ProgramUnderTest,
     shape: &Shape,
@@ -29,30 +29,25 @@ pub(super) fn run_experiments(
         && subject.real_time_because().is_none()
         && shape.time != Time::Real;
     let is_store = shape.workload() != WorkloadName::Collections;
-    let suits_servers = |experiment: Experiment| {
-        let is_needed = experiment != Experiment::PowerLoss || inference == Inference::Full;
-        is_needed && experiment.suits_servers(shape.time)
-    };
-    let mut passes = |experiment: Experiment, may_run: bool| {
-        if may_run && (!options.has_namespaces() || suits_servers(experiment)) {
+    let experiment = &mut |experiment: Experiment| {
+        let persistence = results.get(&Experiment::Persistence).copied();
+        let may_run = match experiment {
+            Experiment::Persistence => is_affordable && subject.dialect().has_shared_state(),
+            Experiment::Kill
+                if matches!(persistence, Some(Ok(false) | Err(Inconclusive::Timeout))) =>
+            {
+                false
+            }
+            Experiment::Kill if is_store => true,
+            _ if is_store => is_affordable,
+            _ => experiment.is_about_storage() && persistence == Some(Ok(true)),
+        };
+        if may_run && (!options.has_namespaces() || experiment.suits_servers(shape.time)) {
             results
                 .entry(experiment)
                 .or_insert_with(|| experiment.run(subject, shape));
         }
         results.get(&experiment) == Some(&Ok(true))
-    };
-    let experiment = &mut |experiment: Experiment| {
-        let may_run = if is_store {
-            is_affordable || experiment == Experiment::Kill
-        } else {
-            // Many of these programs survive a restart only because a service has their state.
-            experiment.is_about_storage()
-                && passes(
-                    Experiment::SyncsFiles,
-                    is_affordable && subject.dialect().has_shared_state(),
-                )
-        };
-        passes(experiment, may_run)
     };
     RuleInput {
         options,
@@ -61,7 +56,11 @@ pub(super) fn run_experiments(
         experiment,
     }
     .infer(inference);
-    storage.extend(results.iter().filter(|(experiment, _)| {
-        experiment.is_about_storage() && (is_store || shape.has_leader())
-    }));
+    if shape.has_leader() {
+        storage.extend(
+            results
+                .iter()
+                .filter(|(experiment, _)| experiment.is_about_storage()),
+        );
+    }
 }

@@ -63,7 +63,7 @@ impl Facts {
         self.unknowns_of(|experiment| {
             !matches!(
                 experiment,
-                Experiment::LateRestart
+                Experiment::Persistence
                     | Experiment::Restart
                     | Experiment::Kill
                     | Experiment::PowerLoss

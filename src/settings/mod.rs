@@ -22,11 +22,11 @@ pub(crate) use draft::PreparedProgram;
 pub(crate) use exclusions::PlanScope;
 pub(crate) use facts::{Fact, Topic};
 pub(crate) use options::{
-    NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,
+    FaultChanges, NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,
 };
 pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;
-pub(crate) use rules::Rule;
+pub(crate) use rules::{RESTARTS, Rule};
 pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
 
 use sibcheck_campaign::Breach;

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, num::NonZeroU32, path::PathBuf, time::Duration};
 
+use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::{NodeNames, Program};
 use sibcheck_simulator::{
@@ -47,6 +48,40 @@ impl From<Dialect> for NamedDialect {
     }
 }
 
+/// The entries `+NAME` and `-NAME` of a list of faults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct FaultChanges {
+    pub(crate) added: Vec<FaultName>,
+    pub(crate) declined: Vec<FaultName>,
+}
+
+impl FaultChanges {
+    /// These changes, and those of `base` to other faults.
+    pub(crate) fn or(&self, base: &Self) -> Self {
+        let merged = |own: &[FaultName], opposite: &[FaultName], inherited: &[FaultName]| {
+            let mut faults = [own, inherited].concat();
+            faults.retain(|fault| !opposite.contains(fault));
+            faults.order();
+            faults.dedup();
+            faults
+        };
+        Self {
+            added: merged(&self.added, &self.declined, &base.added),
+            declined: merged(&self.declined, &self.added, &base.declined),
+        }
+    }
+
+    /// The name of each fault, after its sign.
+    pub(crate) fn names(&self) -> Vec<String> {
+        let added = self.added.iter().map(|fault| format!("+{}", fault.name()));
+        let declined = self
+            .declined
+            .iter()
+            .map(|fault| format!("-{}", fault.name()));
+        added.chain(declined).collect()
+    }
+}
+
 /// The options that shape plans. Each has the meaning of the flag of its name; `None` leaves it to a probe or a default.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Options {
@@ -84,6 +119,8 @@ pub(crate) struct Options {
     pub(crate) faults: Option<WantedFaults>,
     /// The faults that are injected besides those that would be chosen.
     pub(crate) added_faults: Vec<FaultName>,
+    /// The faults that are not injected although they would be chosen.
+    pub(crate) declined_faults: Vec<FaultName>,
     pub(crate) conditions: Conditions,
     pub(crate) schedule: Pacing,
     pub(crate) bursts: bool,
@@ -93,9 +130,15 @@ pub(crate) struct Options {
 impl Options {
     /// These options, with what they leave open taken from `base`.
     pub(crate) fn or(&self, base: &Self) -> Self {
+        let changes = self.fault_changes().or(&base.fault_changes());
         macro_rules! merged {
             ($($field:ident)*) => {
-                Self { $($field: self.$field.clone().or_else(|| base.$field.clone()),)* ..self.clone() }
+                Self {
+                    $($field: self.$field.clone().or_else(|| base.$field.clone()),)*
+                    added_faults: changes.added,
+                    declined_faults: changes.declined,
+                    ..self.clone()
+                }
             };
         }
         merged!(
@@ -103,6 +146,19 @@ impl Options {
             max_txn_length claim faults replica_monotonic survives replace_disks recovers strict response_timeout_ms startup_timeout localhost_ports
             log_never log_agree log_sometimes
         )
+    }
+
+    /// The faults that they add or decline.
+    pub(crate) fn fault_changes(&self) -> FaultChanges {
+        FaultChanges {
+            added: self.added_faults.clone(),
+            declined: self.declined_faults.clone(),
+        }
+    }
+
+    /// Whether they decline a fault that replaces a disk.
+    pub(super) fn declines_disk_losses(&self) -> bool {
+        self.declined_faults.iter().any(|fault| fault.loses_disks())
     }
 
     pub(crate) fn network(&self) -> NetworkKind {
@@ -160,7 +216,7 @@ impl Options {
             |fault: &FaultName| listed.contains(fault) || self.added_faults.contains(fault);
         let internal = FaultName::ALL
             .into_iter()
-            .filter(|fault| fault.is_internal());
+            .filter(|fault| fault.is_internal() && !self.declined_faults.contains(fault));
         internal.filter(is_named).collect()
     }
 
@@ -168,6 +224,7 @@ impl Options {
     pub(crate) fn wanted_internal_faults(&self) -> Vec<FaultName> {
         let mut faults = self.named_internal_faults();
         let is_left_out = matches!(self.faults, Some(WantedFaults::Named(_)))
+            || self.declined_faults.contains(&FaultName::Actions)
             || self.schedule.steady_for.is_some();
         if !is_left_out && !faults.contains(&FaultName::Actions) {
             faults.push(FaultName::Actions);
@@ -284,6 +341,8 @@ impl Profile {
         }
         if flags.faults.is_some() {
             (file.survives, file.replace_disks) = (None, None);
+            file.added_faults.clear();
+            file.declined_faults.clear();
         }
         let mut options = flags.or(&file);
         if options.time().is_none()

@@ -375,8 +375,7 @@ impl Probes {
         };
         // Only dialects that share a leader's log are known to be equally durable.
         if !draft.shape.has_leader() {
-            facts.experiments.remove(&Experiment::Kill);
-            facts.experiments.remove(&Experiment::SyncsFiles);
+            facts.experiments.clear();
         }
         if !policy.is_small {
             run_experiments(

@@ -16,7 +16,7 @@ use super::{
     SettingsError,
     bounds::{can_recover, program_bounds},
     facts::Facts,
-    rules::{Rule, RuleInput},
+    rules::{RESTARTS, Rule, RuleInput},
 };
 
 /// All that decides the plans of a campaign, apart from its seed and the subject's schedule.
@@ -55,7 +55,9 @@ impl Settings {
         .infer(policy.inference);
         let wanted = options.listed_faults();
         let mut faults = wanted.unwrap_or(&WantedFaults::Usual).of(&shape.faults);
-        let mut replaces_disks = options.replace_disks == Some(true) && shape.nodes > 1;
+        let mut replaces_disks = options.replace_disks == Some(true)
+            && shape.nodes > 1
+            && !options.declines_disk_losses();
         let mut checks_recovery = options.recovers == Some(true) && can_recover(&shape);
         for rule in &inferred {
             match rule.guarantee {
@@ -142,12 +144,15 @@ impl Settings {
     /// The same settings without those of these guarantees that were guessed.
     pub(crate) fn without(&self, refuted: &[Guarantee]) -> Self {
         let mut narrowed = self.clone();
-        // A power loss is a crash, too.
-        let implied = refuted
-            .contains(&Guarantee::Survives(FaultName::Crash))
-            .then_some(Guarantee::Survives(FaultName::PowerLoss));
+        // A store that does not survive a restart survives no harsher one.
+        let restarts = RESTARTS.map(Guarantee::Survives);
+        let implied: Vec<_> = restarts
+            .iter()
+            .skip_while(|restart| !refuted.contains(restart))
+            .collect();
         for rule in narrowed.inferred.extract_if(.., |rule| {
-            rule.is_guess && (refuted.contains(&rule.guarantee) || implied == Some(rule.guarantee))
+            rule.is_guess
+                && (refuted.contains(&rule.guarantee) || implied.contains(&&rule.guarantee))
         }) {
             match rule.guarantee {
                 Guarantee::Quorum => narrowed.shape.claim = narrowed.shape.usual_claim(),

@@ -1,4 +1,4 @@
-//! The rules by which undeclared promises are inferred. The manual's table is generated from them.
+//! The rules by which undeclared promises are inferred. The manual's table is generated from those that are not on restarts.
 //!
 //! Session guarantees are never inferred: quorum stores usually keep them without faults, but do not promise them.
 //! A probe that times out or whose node fails is no evidence. An inferred fault that affects no run only
@@ -12,7 +12,7 @@ use sibcheck_simulator::{
         Shape, Time,
     },
     simulation::FaultName::{
-        ClientLoss, Clock, Crash, Duplicate, Leave, Loss, Pause, PowerLoss, Stop,
+        self, ClientLoss, Clock, Crash, Duplicate, Leave, Loss, Pause, PowerLoss, Stop,
     },
     workloads::{
         Dialect,
@@ -38,57 +38,50 @@ pub(crate) struct Rule {
     applies: fn(&mut RuleInput<'_>) -> bool,
 }
 
-/// The evidence that a store means to be durable, whether or not it is.
-const SYNCS: &str = "a file or folder was synced before each write was acknowledged";
+/// The kinds of restart, from the mildest to the harshest. A store that promises to survive one promises the milder ones, too.
+pub(crate) const RESTARTS: [FaultName; 3] = [Stop, Crash, PowerLoss];
+
+/// How a program that persists its state gets one kind of restart.
+struct Restart {
+    /// The experiment that shows whether the program survives it.
+    experiment: Experiment,
+    /// The rule if the program was seen or declared to survive it, or a harsher one.
+    promised: Rule,
+    /// The rule otherwise.
+    guessed: Rule,
+}
+
+impl Restart {
+    const fn new(fault: FaultName, experiment: Experiment) -> Self {
+        let guessed = Rule {
+            guarantee: Survives(fault),
+            is_guess: true,
+            evidence: "the program persists its state: it syncs or reloads a file, or a write survived a restart",
+            level: Cheap,
+            applies: |input| input.is_persistent(),
+        };
+        Self {
+            experiment,
+            promised: Rule {
+                is_guess: false,
+                evidence: "writes survived such a restart or a harsher one in a probe, or a harsher one is declared",
+                ..guessed
+            },
+            guessed,
+        }
+    }
+}
+
+/// The harshest comes first, since a program that survives it needs no further experiment.
+static RESTART_RULES: [Restart; 3] = [
+    Restart::new(PowerLoss, Experiment::PowerLoss),
+    Restart::new(Crash, Experiment::Kill),
+    Restart::new(Stop, Experiment::Restart),
+];
 
 /// For each guarantee, the first rule that applies counts.
 #[rustfmt::skip]
 const RULES: &[Rule] = &[
-    Rule {
-        guarantee: Survives(Crash), is_guess: false, level: Neutral,
-        evidence: "writes survived a kill of all nodes right after their acknowledgement",
-        applies: |input| input.is_durable(),
-    },
-    Rule {
-        guarantee: Survives(Crash), is_guess: true, level: Cheap,
-        evidence: "a write survived a clean restart of all nodes, but some writes did not survive a kill",
-        applies: |input| input.is_persistent(),
-    },
-    Rule {
-        guarantee: Survives(Crash), is_guess: true, level: Cheap,
-        evidence: SYNCS,
-        applies: |input| input.passes(Experiment::SyncsFiles),
-    },
-    Rule {
-        guarantee: Survives(Stop), is_guess: false, level: Cheap,
-        evidence: "writes survived a clean restart right after their acknowledgement, but did not survive a kill",
-        applies: |input| !input.is_durable() && input.is_persistent() && input.passes(Experiment::Restart),
-    },
-    Rule {
-        guarantee: Survives(PowerLoss), is_guess: false, level: Full,
-        evidence: "writes survived a power loss of all nodes right after their acknowledgement",
-        applies: |input| input.is_durable() && input.passes(Experiment::PowerLoss),
-    },
-    Rule {
-        guarantee: Survives(PowerLoss), is_guess: false, level: Cheap,
-        evidence: "a file or folder was synced before each write was acknowledged, and writes survived a power loss",
-        applies: |input| input.is_durable() && input.passes(Experiment::PowerLoss) && input.passes(Experiment::SyncsFiles),
-    },
-    Rule {
-        guarantee: Survives(PowerLoss), is_guess: true, level: Cheap,
-        evidence: SYNCS,
-        applies: |input| input.passes(Experiment::SyncsFiles),
-    },
-    Rule {
-        guarantee: Survives(PowerLoss), is_guess: true, level: Full,
-        evidence: "the nodes follow a leader and persist their state, and consensus is safe only if that state is synced",
-        applies: |input| input.shape.has_leader() && !input.options.has_namespaces() && input.is_persistent(),
-    },
-    Rule {
-        guarantee: Survives(PowerLoss), is_guess: true, level: Full,
-        evidence: "a write survived a power loss long after its acknowledgement",
-        applies: |input| input.is_persistent() && input.passes(Experiment::LatePowerLoss),
-    },
     Rule {
         guarantee: Survives(ClientLoss), is_guess: false, level: Neutral,
         evidence: "nodes deduplicate retried writes",
@@ -170,7 +163,7 @@ pub(super) struct RuleInput<'a> {
 impl RuleInput<'_> {
     /// The rules that apply.
     pub(super) fn infer(mut self, level: Inference) -> Vec<&'static Rule> {
-        let mut inferred: Vec<&Rule> = Vec::new();
+        let mut inferred = self.restarts(level);
         for rule in RULES.iter().filter(|rule| rule.level <= level) {
             let is_new = inferred
                 .iter()
@@ -180,6 +173,30 @@ impl RuleInput<'_> {
             }
         }
         inferred
+    }
+
+    /// The rules on restarts, the mildest first. How well a program survives them decides only whether a failure is certain.
+    fn restarts(&mut self, level: Inference) -> Vec<&'static Rule> {
+        let mut rules = Vec::new();
+        let mut is_promised = false;
+        for restart in &RESTART_RULES {
+            let guarantee = restart.guessed.guarantee;
+            let added = &self.options.added_faults;
+            is_promised |= added.iter().any(|fault| guarantee.permits(*fault));
+            // Restarts distort a measurement of costs, unless these include the failovers of a leader anyway.
+            let is_wanted = level >= restart.guessed.level
+                || level == Neutral && guarantee == Survives(Crash) && self.shape.has_leader();
+            if is_wanted && self.is_open(guarantee) && (restart.guessed.applies)(self) {
+                is_promised = is_promised || self.passes(restart.experiment);
+                rules.push(if is_promised {
+                    &restart.promised
+                } else {
+                    &restart.guessed
+                });
+            }
+        }
+        rules.reverse();
+        rules
     }
 
     /// Whether a guarantee can be tested, and the options neither declare nor disclaim it.
@@ -192,6 +209,7 @@ impl RuleInput<'_> {
             Survives(fault) => {
                 has_open_faults
                     && !options.added_faults.contains(&fault)
+                    && !options.declined_faults.contains(&fault)
                     && can_occur(fault, options, shape)
                     && (is_virtual || fault.in_virtual_time().is_none())
             }
@@ -201,6 +219,7 @@ impl RuleInput<'_> {
                     && is_virtual
                     && can_occur(Leave, options, shape)
                     && options.replace_disks.is_none()
+                    && !options.declines_disk_losses()
                     && shape.claim == shape.usual_claim()
                     && !shape.replica_monotonic
             }
@@ -222,15 +241,9 @@ impl RuleInput<'_> {
         (self.experiment)(experiment)
     }
 
-    fn is_durable(&mut self) -> bool {
-        (self.shape.has_leader()
-            || self.options.has_namespaces()
-            || self.passes(Experiment::LateRestart))
-            && self.passes(Experiment::Kill)
-    }
-
+    /// Whether the program tries to keep its state across restarts. The kill is tried only if the first experiment has no answer.
     fn is_persistent(&mut self) -> bool {
-        self.is_durable() || self.passes(Experiment::LateRestart)
+        self.passes(Experiment::Persistence) || self.passes(Experiment::Kill)
     }
 }
 

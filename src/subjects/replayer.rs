@@ -69,6 +69,8 @@ impl Replayer {
             None => {}
         }
         plan.setup.checks_recovery &= options.recovers != Some(false);
+        plan.faults
+            .retain(|fault| !options.declined_faults.contains(&fault.what.name()));
         plan.setup.assumes.retain(|guarantee| match guarantee {
             Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
@@ -76,10 +78,13 @@ impl Replayer {
                 Some(ClaimOrLevel::Claim(Claim::Quorum | Claim::Linearizable))
             ),
             Guarantee::ReplacedDisks => options.replace_disks != Some(true),
-            Guarantee::Survives(fault) => options
-                .survives
-                .iter()
-                .all(|faults| faults.of(&[*fault]).is_empty()),
+            Guarantee::Survives(fault) => {
+                let is_listed = options
+                    .survives
+                    .iter()
+                    .any(|faults| !faults.of(&[*fault]).is_empty());
+                !is_listed && !options.added_faults.contains(fault)
+            }
         });
         let mut program = self.program.clone();
         program.interrupt = observer.interrupt();

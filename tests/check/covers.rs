@@ -78,16 +78,16 @@ fn every_kind_of_subject_has_every_row_in_every_time_mode() {
             "replication=passed partition=not-requested recovery=does-not-apply",
         ),
         (
-            format!("{} --runs 2", journal("Lazy")),
-            "crash=passed power-loss=not-promised partition=does-not-apply",
+            format!("{} --runs 2 --faults -power-loss", journal("Lazy")),
+            "stop=passed crash=passed power-loss=not-requested partition=does-not-apply",
         ),
         (
             format!("{server} --runs 2 --time virtual"),
-            "crash=passed recovery=passed power-loss=not-requested",
+            "crash=passed recovery=passed power-loss=passed",
         ),
         (
             format!("{server} --runs 1 --time real"),
-            "crash=passed recovery=passed power-loss=not-requested",
+            "crash=passed recovery=passed power-loss=not-tested",
         ),
     ];
     let subjects: Vec<_> = subjects.into_iter().enumerate().collect();
@@ -143,7 +143,7 @@ fn a_server_is_crashed_without_a_declaration() {
             &format!("check {server} --seed 1 --runs 4 --ops 60 --shrink-for 0s"),
             1,
         );
-        assert_eq!(states(&result)["crash"], "failed");
+        assert_eq!(states(&result)["stop"], "failed");
     }
 }
 
@@ -157,7 +157,7 @@ fn a_node_that_cannot_start_after_the_power_loss_of_a_probe_has_not_survived_it(
                 &format!("check {} {BRIEF} {flags}", journal(class)),
             )
         };
-        check("Renames", "").expect(0, &["not promised power-loss", "--faults +power-loss"]);
+        check("Renames", "").expect(3, &["--faults -power-loss", "--faults +power-loss"]);
         check("Renames", "--faults +power-loss --verbose")
             .expect(1, &["crashes", "first failed with power losses"]);
         check("SyncsOnlyFolder", "").expect(3, &["needs the fault power-loss"]);
@@ -183,7 +183,7 @@ fn no_recovery_is_conditional_until_it_is_declared_or_declined() {
             "No recovery",
             "--recovers=true",
             "shrunk",
-            "not promised recovery",
+            "recovery: a conditional finding needs it",
         ],
     );
     let replay = output

@@ -28,6 +28,8 @@ pub struct SpawnOptions {
     pub tears_writes: bool,
     /// Whether the sites of its file operations are recorded.
     pub records_sites: bool,
+    /// Where the use of its files is recorded, which costs a ptrace-stop at each read.
+    pub file_use: Option<crate::FileUse>,
     /// Whether every line of its stderr is to be read.
     pub keeps_whole_stderr: bool,
     /// How long its calls take.

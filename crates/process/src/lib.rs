@@ -18,6 +18,7 @@
 mod affinity;
 mod contention;
 mod descriptors;
+mod file_use;
 mod files;
 mod guardian;
 mod idle;
@@ -37,6 +38,7 @@ mod tracer;
 mod wakeups;
 
 pub use affinity::CpuPin;
+pub use file_use::{FileUse, SharedFiles};
 pub use files::StderrTail;
 pub use files::locate;
 pub use guardian::{GUARDIAN_COMMAND, Guardian, run_guardian};

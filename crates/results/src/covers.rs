@@ -53,13 +53,12 @@ impl Aspect {
 pub enum RowState {
     /// Runs have exercised it.
     Passed,
-    /// The finding has it.
+    /// A finding has it.
     Failed,
-    /// The subject cannot meet it.
+    /// The subject makes no attempt at it.
     DoesNotApply,
-    /// The subject was seen not to survive it, and has not promised to.
-    NotPromised,
-    /// Only a flag or another command adds it.
+    /// The user has declined it, or only a flag or another command adds it.
+    #[serde(alias = "not-promised")]
     NotRequested,
     /// It applies, but had no effect or no time, or the machine could not do it.
     NotTested,
@@ -72,7 +71,6 @@ impl RowState {
             Self::Passed => "passed",
             Self::Failed => "failed",
             Self::DoesNotApply => "does not apply",
-            Self::NotPromised => "not promised",
             Self::NotRequested => "not requested",
             Self::NotTested => "not tested",
         }
@@ -93,7 +91,7 @@ impl RowState {
 pub struct CoverageRow {
     /// `replication`, a kind of fault, `recovery`, a pattern for logs, `dialect NAME` or `kept case PATH`.
     pub name: String,
-    /// `passed`, `failed`, `does-not-apply`, `not-promised`, `not-requested` or `not-tested`.
+    /// `passed`, `failed`, `does-not-apply`, `not-requested` or `not-tested`.
     pub state: RowState,
     /// How often it was exercised, or else the reason and the flag that adds it.
     pub detail: String,
@@ -126,7 +124,7 @@ impl SubjectResult {
         } else {
             self.covers(&[])
         };
-        rows.retain(|row| matches!(row.state, RowState::NotTested | RowState::NotPromised));
+        rows.retain(|row| matches!(row.state, RowState::NotTested | RowState::Failed));
         rows
     }
 
@@ -298,7 +296,8 @@ fn row_of_case(case: &KeptResult) -> CoverageRow {
     let state = match case.state {
         KeptState::Passed => RowState::Passed,
         KeptState::Violated | KeptState::Failed | KeptState::Fixed => RowState::Failed,
-        KeptState::Known => RowState::NotPromised,
+        // Its mark declines the promise.
+        KeptState::Known => RowState::NotRequested,
         KeptState::Stale | KeptState::Untested | KeptState::Inconclusive => RowState::NotTested,
     };
     state.row(format!("kept case {}", case.path), &case.detail)

@@ -28,8 +28,10 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
         ("CannotRestart", PLAIN),
         ("SetIgnoresJournal", "--dialect g-set --nodes 1"),
     ] {
-        let output =
-            run_on_journal(BRIEF, class, options).expect(3, &["needs the fault crash", "synced"]);
+        let output = run_on_journal(BRIEF, class, options).expect(
+            3,
+            &["needs the fault stop", "--faults -stop,-crash,-power-loss"],
+        );
         assert_eq!(
             output.stdout.matches("fails only under").count(),
             1,
@@ -43,35 +45,82 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
         "IgnoresJournal",
         PLAIN,
     )
-    .expect(3, &["synced"]);
+    .expect(3, &["persists its state"]);
     run_on_journal(BRIEF, "IgnoresJournal", &format!("{PLAIN} --faults none")).expect(0, &[]);
 }
 
 #[test]
-fn a_lazy_store_passes_and_fails_with_the_printed_flag() {
+fn a_store_that_never_syncs_fails_until_power_losses_are_declined() {
     if !have("python3") {
         return;
     }
-    for (class, loss) in [
-        ("Lazy", "survive a power loss"),
-        ("SyncsOnlyStderr", "survive a restart"),
+    let folder = empty_folder("durability-declined");
+    let node = format!("--bin 'python3 -SB {TEST_NODES}/journals.py Lazy'");
+    let check = |flags: &str| run_line(&folder, &format!("{BRIEF} {node} {PLAIN} {flags}"));
+    let output = check("").expect(
+        3,
+        &[
+            "--faults +power-loss",
+            "--faults -power-loss",
+            "other runs passed",
+        ],
+    );
+    assert!(!output.stdout.contains("VALID"), "{output:?}");
+    let mut lines = output.stdout.lines();
+    let replay = lines
+        .find_map(|line| line.strip_prefix("  replay      sibcheck "))
+        .unwrap();
+    for (flags, code) in [
+        ("", 3),
+        ("--faults +power-loss", 1),
+        ("--faults -power-loss", 0),
+        ("--faults crash", 2),
     ] {
-        let output = run_on_journal(BRIEF, class, PLAIN).expect(0, &[loss]);
-        let text = output.unwrapped();
-        let (_, rest) = text.split_once("to demand it: --faults ").unwrap();
+        run_line(&folder, &format!("{replay} {flags}")).expect(code, &[]);
+    }
+    check("--faults +power-loss").expect(1, &[]);
+    check("--faults +pause,-power-loss --verbose").expect(
+        0,
+        &[
+            "not requested power-loss: it was declined",
+            "pauses",
+            "crashes",
+        ],
+    );
+    check("--faults +crash,-crash").expect(2, &["both added and declined"]);
+    // Its writes survive the power loss of a probe, in which a sync takes no time.
+    run_on_journal(LONGER, "SyncsAfterResponse", PLAIN).expect(1, &["power-loss"]);
+}
+
+#[test]
+fn a_file_that_is_read_at_a_restart_brings_restarts_and_a_log_does_not() {
+    if !have("python3") {
+        return;
+    }
+    let set = "--dialect g-set --nodes 1";
+    for (class, options) in [
+        ("LoadsNothing", PLAIN),
+        ("DiesWhileLoading", PLAIN),
+        ("SetLoadsNothing", set),
+    ] {
+        run_on_journal(BRIEF, class, options).expect(3, &["needs the fault stop"]);
         run_on_journal(
             BRIEF,
             class,
-            &format!("{PLAIN} --faults {}", rest.split(' ').next().unwrap()),
+            &format!("{options} --faults -stop,crash,power-loss"),
         )
-        .expect(1, &[]);
+        .expect(0, &[]);
     }
-    assert!(
-        !run_on_journal(BRIEF, "SyncsAfterResponse", PLAIN)
-            .expect(0, &["crash"])
-            .stdout
-            .contains("faults      crash, power-loss")
-    );
+    for (class, options) in [
+        ("OnlyLogs", PLAIN),
+        ("SyncsOnlyStderr", PLAIN),
+        ("SetOnlyLogs", set),
+    ] {
+        run_on_journal(BRIEF, class, &format!("{options} --verbose")).expect(
+            0,
+            &["does not apply crash, stop, power-loss: no file that changes"],
+        );
+    }
 }
 
 #[test]
@@ -106,14 +155,15 @@ fn old_keys_and_long_values_show_a_damaged_file() {
                 options,
                 4,
                 &["power-loss"],
-                &["--faults crash,power-loss"],
+                &["--faults crash,stop,power-loss"],
             ),
         ];
         for (class, options, code, words, words_of_control) in search::sample(2, cases) {
             run_on_journal(LONGER, class, options).expect(code, words);
             run_on_journal(LONGER, "Synced", options).expect(0, words_of_control);
         }
-        run_on_journal(BRIEF, "Set", "--dialect g-set --nodes 1").expect(0, &["crash, power-loss"]);
+        run_on_journal(BRIEF, "Set", "--dialect g-set --nodes 1")
+            .expect(0, &["crash, stop, power-loss"]);
     }
 }
 

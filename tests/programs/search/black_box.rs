@@ -245,8 +245,8 @@ fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
         fuzz("lost-log", &node, options).expect(
             3,
             &[
-                "a file or folder was synced before each write",
-                "this failure needs the fault crash",
+                "the program persists its state",
+                "this failure needs the fault",
             ],
         );
     }

@@ -100,6 +100,6 @@ fn a_write_after_a_restart_has_not_survived_it() {
         &["HasNoLeaderInSecondStart", &starts.to_string_lossy()],
     );
     let subject = ProgramUnderTest::new(Program::new(argv, Dialect::LinKv, folder));
-    let result = Experiment::LateRestart.run(&subject, &Shape::of_program(Dialect::LinKv, 1));
+    let result = Experiment::Restart.run(&subject, &Shape::of_program(Dialect::LinKv, 1));
     assert_eq!(result, Err(Inconclusive::Unavailable));
 }

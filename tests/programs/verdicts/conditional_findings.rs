@@ -7,7 +7,7 @@ use std::fs;
 
 use serde_json::Value as Json;
 
-use crate::support::{empty_folder, have, run_line, search, storage_project};
+use crate::support::{ROOT, empty_folder, have, run_line, search, storage_project};
 
 fn on_storage(command: &str, class: &str) -> String {
     let runs = if command == "check" {
@@ -64,7 +64,7 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
         );
         let broken = replay.replace(&format!("storage.py {class}"), "storage.py NoSuchClass");
         run_line(&folder, &broken).expect(4, &[]);
-        for (choice, checked, replayed) in [("disclaim", 0, 3), ("declare", declared, declared)] {
+        for (choice, checked, replayed) in [("disclaim", 0, 0), ("declare", declared, declared)] {
             fs::write(
                 folder.join("sibcheck.toml"),
                 found["conditions"][0][choice]["line"].as_str().unwrap(),
@@ -109,12 +109,49 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_death_in_a_probe_is_evid
         return;
     }
     let folder = storage_project("conditional-observed");
-    run_line(&folder, &on_storage("check", "SavesOnlyNewKeys")).expect(1, &["survived a kill"]);
+    run_line(&folder, &on_storage("check", "SavesOnlyNewKeys"))
+        .expect(1, &["survived such a restart"]);
     run_line(&folder, &on_storage("check", "SavesInBatches")).expect(3, &["needs the fault crash"]);
-    run_line(&folder, &on_storage("check", "CannotRestart")).expect(
-        0,
-        &["not promised crash, stop, power-loss: it did not survive a restart"],
+    // It keeps nothing in files, so it makes no attempt to restart.
+    let output = run_line(
+        &folder,
+        &(on_storage("check", "CannotRestart") + " --verbose"),
     );
+    output.expect(
+        0,
+        &["does not apply crash, stop, power-loss: no file that changes"],
+    );
+}
+
+#[test]
+fn a_run_that_ends_at_a_stale_read_does_not_hide_a_lost_write() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("conditional-to-its-end");
+    let store = fs::read_to_string(format!("{ROOT}/examples/nodes/python/vc_store.py")).unwrap();
+    fs::write(folder.join("store.py"), &store).unwrap();
+    let isolated = store.replace("for peer in peers:", "for peer in []:");
+    fs::write(folder.join("isolated.py"), isolated).unwrap();
+    let check = "check --bin 'python3 store.py' --dialect vc --nodes 3 --claim quorum --seed 1 --runs 4 --ops 100 \
+                 --faults none --leave-out all --shrink-for 0s --format json";
+    let output = run_line(&folder, check).expect(1, &[]);
+    let report: Json = serde_json::from_str(&output.stdout).unwrap();
+    let saved = report["stores"][0]["violation"]["saved_in"]
+        .as_str()
+        .unwrap();
+    let plan = fs::read_to_string(folder.join(saved).join("plan.json")).unwrap();
+    let mut plan: Json = serde_json::from_str(&plan).unwrap();
+    plan["setup"]["assumes"] = ["quorum"].into();
+    fs::write(folder.join("plan.json"), plan.to_string()).unwrap();
+    run_line(&folder, "replay --bin 'python3 store.py' plan.json")
+        .expect(3, &["only under the claim quorum"]);
+    // Its timer makes the run so costly that it ends at its first violation.
+    run_line(
+        &folder,
+        "replay --bin 'python3 isolated.py --gossip-ms 1' plan.json",
+    )
+    .expect(1, &["no lost update"]);
 }
 
 #[test]

@@ -166,7 +166,7 @@ fn nodes_that_sync_also_crash() {
     std::fs::write(folder.join("forgets.py"), forgets).unwrap();
     for (node, code, words) in [
         (node.as_str(), 0, "distinct file operations"),
-        ("forgets.py", 3, "was synced before each write"),
+        ("forgets.py", 3, "persists its state"),
     ] {
         let bin = format!("python3 {node}");
         let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 
 use super::{
     Deviation, External, FailureKind, NodeFailure, Packet, Transport, failures, framing::Framer,
-    silence::Silence,
+    silence::Silence, state_files::StateFiles,
 };
 
 /// How long a node may take to exit after its input was closed.
@@ -79,6 +79,9 @@ impl<W: Workload> External<'_, W> {
 
     /// Shuts a node down cleanly, and kills what is left of it after a grace period.
     pub(super) fn shut_down(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
+        if let Some(files) = self.state_files.get_mut(node as usize) {
+            files.on_stop();
+        }
         if self.transport.is_relayed() {
             return self.begin_shutdown(node, out);
         }
@@ -280,6 +283,10 @@ impl<W: Workload> External<'_, W> {
         }
         let mut options = self.spawn_options.clone();
         options.keeps_whole_stderr = self.recorder.has_patterns();
+        options.file_use = self
+            .state_files
+            .get_mut(node as usize)
+            .map(StateFiles::on_spawn);
         options.tap = self.reconnect(node);
         options.role = match options.tap {
             Some(_) => Role::Server,

@@ -102,13 +102,13 @@ fn work_times(machine: &Machine, plan: &Plan) -> WorkTimes {
 }
 
 /// The time and randomness of a node in a probe.
-pub(super) fn probe_tracing(machine: &Machine, node: u32, watches_syncs: bool) -> Tracing {
+pub(super) fn probe_tracing(machine: &Machine, node: u32) -> Tracing {
     Tracing {
         seed: 0,
         stream: node.into(),
         clock: machine.clock(node),
         file_operations: false,
-        storage: watches_syncs,
+        storage: false,
     }
 }
 

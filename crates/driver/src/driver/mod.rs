@@ -46,6 +46,7 @@ mod responses;
 mod routing;
 mod silence;
 mod startup;
+mod state_files;
 mod status;
 mod storm;
 mod time_mode;
@@ -67,6 +68,7 @@ pub use probes::{
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
+pub(crate) use state_files::FileEvidence;
 pub use status::{ClusterStatus, StartingNode};
 pub use timers::PERIODS;
 pub use timers::why_no_virtual_time;
@@ -169,6 +171,8 @@ pub struct External<'p, W: Workload> {
     spawn_options: SpawnOptions,
     pub(crate) fault_rules: FaultRules,
     pub(crate) file_operations: FileOperations,
+    /// The files of each node, if they are watched.
+    state_files: Vec<state_files::StateFiles>,
     /// The number of processes that were started.
     pub(crate) starts: u64,
     /// The nodes that crashed at a file operation since the runner last took them, each with the number of its
@@ -248,6 +252,7 @@ impl<'p, W: Workload> External<'p, W> {
             spawn_options: SpawnOptions::default(),
             fault_rules: FaultRules::default(),
             file_operations: FileOperations::default(),
+            state_files: Vec::new(),
             starts: 0,
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,

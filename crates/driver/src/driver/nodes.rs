@@ -156,6 +156,9 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
     fn begin(&mut self) {
         self.recorder.begin(Nanos(nanos(self.time.now())));
         self.time.begin();
+        for files in &mut self.state_files {
+            files.on_begin();
+        }
     }
 
     fn end_plan(&mut self) {

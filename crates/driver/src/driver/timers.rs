@@ -175,7 +175,7 @@ fn start(
     is_virtual: bool,
 ) -> Result<ProbeNode, ExternalError> {
     let launch = Launch {
-        tracing: is_virtual.then(|| probe_tracing(machine, 0, false)),
+        tracing: is_virtual.then(|| probe_tracing(machine, 0)),
         ..program.launch(node, folder.join("data"), folder.join("stderr"))?
     };
     let timeout = if is_virtual {

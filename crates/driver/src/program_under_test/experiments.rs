@@ -11,26 +11,23 @@ use sibcheck_simulator::{
     workloads::WorkloadName,
 };
 
-use super::{ProgramUnderTest, Purpose};
-use crate::driver::{Inconclusive, Prober};
+use super::{ProgramFacts, ProgramUnderTest, Purpose};
+use crate::driver::{FileEvidence, Inconclusive, Prober};
 
 /// A question about a program that a few requests answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Experiment {
-    /// Does a write survive a clean restart of all nodes, long after its acknowledgement?
-    LateRestart,
-    /// Does it survive one at once?
+    /// Does the program try to keep its state? It does if it syncs a file that changes while clients write, or reads that file
+    /// after a restart. A write that survives a restart shows it, too.
+    Persistence,
+    /// Does a write survive a clean restart of all nodes, right after its acknowledgement?
     Restart,
-    /// Does it survive a kill of all nodes at once?
+    /// Does it survive a kill of all nodes?
     Kill,
-    /// Does it survive a power loss of all nodes, long after its acknowledgement?
-    LatePowerLoss,
-    /// Does it survive one at once?
+    /// Does it survive a power loss of all nodes?
     PowerLoss,
     /// Does it survive the loss of every disk, if the cluster settles after each?
     DiskLosses,
-    /// Is a file or a folder synced before each write is acknowledged?
-    SyncsFiles,
     /// Does a node read its wall clock while it handles a write?
     ReadsClock,
     /// Does a member accept the request to join?
@@ -45,8 +42,8 @@ impl Experiment {
     /// What it is about, for messages.
     pub const fn topic(self) -> &'static str {
         match self {
-            Self::LateRestart | Self::Restart | Self::Kill => "persistence",
-            Self::LatePowerLoss | Self::PowerLoss | Self::SyncsFiles => "syncing",
+            Self::Persistence | Self::Restart | Self::Kill => "persistence",
+            Self::PowerLoss => "syncing",
             Self::DiskLosses => "disk repair",
             Self::ReadsClock => "clock use",
             Self::Join => "membership support",
@@ -54,7 +51,7 @@ impl Experiment {
         }
     }
 
-    /// Whether its result holds for all dialects of a program.
+    /// Whether its result holds for all dialects that share their storage.
     pub const fn is_about_storage(self) -> bool {
         !matches!(
             self,
@@ -66,11 +63,9 @@ impl Experiment {
     pub fn suits_servers(self, time: Time) -> bool {
         match self {
             Self::Kill => true,
-            Self::LateRestart | Self::Restart | Self::PowerLoss => time == Time::Virtual,
+            Self::Persistence | Self::Restart | Self::PowerLoss => time == Time::Virtual,
             // Each would take more starts of a cluster than a check has runs, or needs messages between nodes as lines.
-            Self::LatePowerLoss
-            | Self::DiskLosses
-            | Self::SyncsFiles
+            Self::DiskLosses
             | Self::ReadsClock
             | Self::Join
             | Self::Quorum
@@ -84,7 +79,6 @@ impl Experiment {
     ///
     /// When it did not get as far as an answer.
     pub fn run(self, subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-        let stop = |node| FaultKind::Stop { node };
         let probe = |probe: fn(&mut Prober) -> bool| {
             let mut prober = Prober::new(
                 &subject.program,
@@ -107,7 +101,6 @@ impl Experiment {
             claim: Claim::Quorum,
             ..shape.clone()
         };
-        let later = |fault, delay| survives(subject, shape, 1, fault, delay);
         // A store that saves in batches cannot have ended one after both numbers of writes.
         let at_once = |fault| {
             (1..=2).try_fold(true, |held, writes| {
@@ -115,7 +108,7 @@ impl Experiment {
             })
         };
         match self {
-            Self::LateRestart => later(stop, |_| 1),
+            Self::Persistence => persists(subject, shape),
             Self::Restart => at_once(stop),
             // Only a checker can tell whether the reads of calls show a write, and only plans give servers virtual time.
             Self::Kill
@@ -125,10 +118,14 @@ impl Experiment {
                 at_once(|node| FaultKind::Crash { node })
             }
             Self::Kill => probe(Prober::survives_crashes),
-            Self::LatePowerLoss => later(power_loss, |_| 1),
             Self::PowerLoss => at_once(power_loss),
-            Self::DiskLosses => later(|node| FaultKind::DiskLoss { node }, |node| node + 1),
-            Self::SyncsFiles => probe(Prober::syncs_before_acknowledging),
+            Self::DiskLosses => survives(
+                subject,
+                shape,
+                1,
+                |node| FaultKind::DiskLoss { node },
+                |node| node + 1,
+            ),
             Self::ReadsClock => reads_clock(subject, shape),
             Self::Join => probe(Prober::accepts_membership_changes),
             Self::Quorum => (0..CLAIM_RUNS).try_fold(true, |held, seed| {
@@ -169,6 +166,14 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
 /// The number of writes in such a run.
 const PROBE_WRITES: usize = 4;
 
+/// The number of writes after which a program that persists its state must have changed a file.
+const PERSISTED_WRITES: usize = 20;
+
+/// The latency of clients that are much faster than the messages between nodes.
+const FAST_CLIENTS: Latency = Latency::Constant {
+    ns: Nanos::from_micros(50),
+};
+
 /// The length of a fault that only has to happen.
 const BRIEF: Nanos = Nanos::from_millis(1);
 
@@ -197,6 +202,10 @@ fn quiet_plan(shape: &Shape, seed: u64) -> Plan {
     generate(&shape, &mut SeededChoices::new(seed), String::new())
 }
 
+const fn stop(node: u32) -> FaultKind {
+    FaultKind::Stop { node }
+}
+
 const fn power_loss(node: u32) -> FaultKind {
     FaultKind::PowerLoss {
         node,
@@ -206,11 +215,16 @@ const fn power_loss(node: u32) -> FaultKind {
 }
 
 /// Runs a plan within a time limit, since nodes may start ever more threads.
-fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<ObservedRun, Inconclusive> {
+fn observe(
+    subject: &ProgramUnderTest,
+    plan: &Plan,
+    watches_files: bool,
+) -> Result<(ObservedRun, ProgramFacts), Inconclusive> {
     let program = &subject.program;
     // A bug that needs a slow disk must not pass for a promise that the program does not make.
-    let known = super::ProgramFacts {
+    let known = ProgramFacts {
         is_probe: true,
+        watches_files,
         ..subject.known()
     };
     let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &known);
@@ -219,7 +233,7 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<ObservedRun, Incon
         .within(program.startup_timeout + TIME_LIMIT, attempt)
     {
         Ok((observed, _)) if observed.run.record.machine_was_busy => Err(Inconclusive::Timeout),
-        Ok((observed, _)) => Ok(observed),
+        Ok(run) => Ok(run),
         Err(RunError::Interrupted) => Err(Inconclusive::Timeout),
         _ => Err(Inconclusive::NodeFailure),
     }
@@ -227,7 +241,7 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<ObservedRun, Incon
 
 /// Runs a plan in which no node may fail.
 fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusive> {
-    let observed = observe(subject, plan)?;
+    let (observed, _) = observe(subject, plan, false)?;
     observed
         .breach
         .map_or(Ok(observed.run), |_| Err(Inconclusive::NodeFailure))
@@ -246,8 +260,13 @@ fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> 
 /// A plan with so many writes in a row at one node.
 fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
     let mut plan = quiet_plan(shape, 0);
-    let is_write = |step: &&PlanStep| step.act.values().len() == 1 && step.act.operations() == 1;
     let steps = || plan.clients.iter().flatten();
+    let is_change = |step: &PlanStep| step.act.alone().is_some();
+    let is_plain = |step: &PlanStep| {
+        is_change(step) && step.act.values().len() == 1 && step.act.operations() == 1
+    };
+    let has_plain_writes = steps().any(is_plain);
+    let is_write = |step: &&PlanStep| is_plain(step) || !has_plain_writes && is_change(step);
     let (first, write) = steps()
         .next()
         .zip(steps().find(is_write))
@@ -267,23 +286,73 @@ fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
     Ok(plan)
 }
 
-/// Adds a brief fault to a plan.
-fn add_fault(plan: &mut Plan, what: FaultKind, begin_ns: Nanos) {
-    plan.faults.push(Fault {
-        what,
-        begin_ns,
-        end_ns: begin_ns + BRIEF,
-    });
-}
-
-/// Adds a read some time after the last fault, since faults end with the last operation.
-fn add_read(plan: &mut Plan, shape: &Shape, delay: Nanos) -> Option<()> {
+/// Adds a brief fault of each node to a plan, and a read after them, since faults end with the last operation.
+fn add_faults(
+    plan: &mut Plan,
+    shape: &Shape,
+    fault: fn(u32) -> FaultKind,
+    begin: impl Fn(u32) -> Nanos,
+) -> Option<()> {
+    // A message that is still in flight could carry a write across the restart.
+    let length = BRIEF + plan.network.longest();
+    plan.faults.extend((0..plan.nodes).map(|node| Fault {
+        what: fault(node),
+        begin_ns: begin(node),
+        end_ns: begin(node) + length,
+    }));
     let steps = quiet_plan(shape, 0).clients.concat();
-    let mut read = steps.into_iter().find(|step| step.act.alone().is_none())?;
-    read.node = plan.clients[0][0].node;
-    read.think_ns = plan.faults.last()?.end_ns + delay;
+    let read = steps.iter().find(|step| step.act.alone().is_none());
+    let mut read = read.or(steps.first())?.clone();
+    read.node = plan.clients.first()?.first()?.node;
+    read.think_ns = plan.faults.last()?.end_ns + plan.settle_ns;
     plan.clients.push(vec![read]);
     Some(())
+}
+
+/// Whether a program tries to keep its state: clients write at all nodes, which then restart cleanly.
+fn persists(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
+    let mut plan = writing_plan(shape, PERSISTED_WRITES)?;
+    let writes = plan.clients.concat();
+    let first_write = writes.first().ok_or(Inconclusive::Unavailable)?.think_ns;
+    let nodes = plan.nodes;
+    let client = |node: u32| {
+        let own = writes.iter().skip(node as usize).step_by(nodes as usize);
+        let delays = std::iter::once(first_write).chain(std::iter::repeat(Nanos::ZERO));
+        let step = |(write, think_ns): (&PlanStep, Nanos)| PlanStep {
+            think_ns,
+            node,
+            ..write.clone()
+        };
+        own.zip(delays).map(step).collect::<Vec<_>>()
+    };
+    plan.clients = (0..nodes)
+        .map(client)
+        .filter(|steps| !steps.is_empty())
+        .collect();
+    plan.network.client_latency = FAST_CLIENTS;
+    subject.fit(&mut plan, shape);
+    let settled = first_write + plan.settle_ns.times(2);
+    add_faults(&mut plan, shape, stop, |_| settled).ok_or(Inconclusive::Unavailable)?;
+    let (observed, facts) = observe(subject, &plan, true)?;
+    let run = &observed.run;
+    if facts.file_evidence == FileEvidence::Persisted {
+        return Ok(true);
+    }
+    if !run
+        .operations()
+        .any(|operation| operation.is_write && operation.status == Status::Ok)
+    {
+        return Err(Inconclusive::Unavailable);
+    }
+    if run.record.faults.iter().all(|fault| fault.began.is_none()) {
+        return Err(Inconclusive::NodeFailure);
+    }
+    // Many programs with collections survive only because a service has their state, or their claim permits a loss.
+    let counts_survival = shape.workload() != WorkloadName::Collections
+        || shape.time != Time::Virtual
+            && facts.file_evidence == FileEvidence::Changed
+            && !facts.uses_services;
+    Ok(counts_survival && has_survived(&observed, true)?)
 }
 
 /// Whether so many writes survive a fault of each node, which comes `delay` settling times after the last acknowledgement.
@@ -298,37 +367,28 @@ fn survives(
     subject.fit(&mut plan, shape);
     let written = run(subject, &plan)?.record.healed;
     let settle = plan.settle_ns;
-    for node in 0..plan.nodes {
-        add_fault(
-            &mut plan,
-            fault(node),
-            written + settle.times(delay(node).into()),
-        );
-    }
-    // A message that is still in flight could carry a write across the restart.
-    let longest_latency = plan.network.longest();
-    for fault in &mut plan.faults {
-        fault.end_ns = fault.end_ns + longest_latency;
-    }
-    add_read(&mut plan, shape, settle).ok_or(Inconclusive::Unavailable)?;
-    let observed = observe(subject, &plan)?;
-    // The same writes have passed without faults, so these are the cause if a node fails.
+    let begin = |node| written + settle.times(delay(node).into());
+    add_faults(&mut plan, shape, fault, begin).ok_or(Inconclusive::Unavailable)?;
+    let (observed, _) = observe(subject, &plan, false)?;
+    has_survived(&observed, delay(0) > 0)
+}
+
+/// Whether the writes of a run have survived its faults. Unless these are late, they must follow the last write at once.
+fn has_survived(observed: &ObservedRun, is_late: bool) -> Result<bool, Inconclusive> {
+    // The writes pass without faults, so these are the cause if a node fails.
     if observed.is_finding() {
         return Ok(false);
     }
-    let run = observed.run;
-    if run
+    let run = &observed.run;
+    let has_shortfall = run
         .record
         .shortfalls
         .iter()
-        .any(|shortfall| !shortfall.is_of_time())
-    {
-        return Err(Inconclusive::Unavailable);
-    }
-    // The first run only suggested the time of the faults: this one may have gone differently.
-    let is_in_order = gap_before_faults(&run).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
+        .any(|shortfall| !shortfall.is_of_time());
+    // The time of the faults was only estimated.
+    let is_in_order = gap_before_faults(run).is_some_and(|gap| is_late || gap <= BRIEF);
     let mut final_reads = run.operations().skip(run.record.first_final_read);
-    if is_in_order && final_reads.any(|read| read.status == Status::Ok) {
+    if !has_shortfall && is_in_order && final_reads.any(|read| read.status == Status::Ok) {
         Ok(true)
     } else {
         Err(Inconclusive::Unavailable)
@@ -378,9 +438,7 @@ fn outrunning_plan(shape: &Shape, seed: u64) -> Plan {
     {
         step.think_ns = Nanos::ZERO;
     }
-    plan.network.client_latency = Latency::Constant {
-        ns: Nanos::from_micros(50),
-    };
+    plan.network.client_latency = FAST_CLIENTS;
     plan.network.node_latency = Latency::Uniform {
         min_ns: BRIEF,
         max_ns: BRIEF.times(4),

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 };
 
 use super::{START_COST, crash_sites::CrashSites};
-use crate::driver::{External, ProtocolObservations};
+use crate::driver::{External, FileEvidence, ProtocolObservations};
 
 /// The events that are assumed for each operation and node outside virtual time, where their number depends on the machine.
 const EVENTS_PER_OPERATION: u64 = 3;
@@ -50,6 +50,10 @@ pub struct ProgramFacts {
     pub(super) action_errors: BTreeMap<String, Option<String>>,
     /// Whether the next run is a probe.
     pub(super) is_probe: bool,
+    /// Whether the next run watches the files of its nodes.
+    pub(super) watches_files: bool,
+    /// What such a run has seen.
+    pub(super) file_evidence: FileEvidence,
     /// Whether the next run keeps its trace even if it passes.
     pub(super) is_watched: bool,
 }
@@ -61,6 +65,7 @@ impl ProgramFacts {
             tolerated: self.tolerated.without_counts(),
             real_time_because: self.real_time_because.clone(),
             is_probe: self.is_probe,
+            watches_files: self.watches_files,
             ..Self::default()
         }
     }
@@ -82,6 +87,7 @@ impl ProgramFacts {
             sent: nodes.sent.clone(),
             has_opaque_clock: nodes.has_seen_opaque_clock(),
             uses_services: nodes.used_services(),
+            file_evidence: nodes.take_file_evidence(),
             first_error: nodes.first_error.clone(),
             leaks: nodes.leaks().cloned().unwrap_or_default(),
             ..Self::default()
@@ -111,6 +117,7 @@ impl ProgramFacts {
         self.has_opaque_clock |= run.has_opaque_clock;
         self.has_threads |= run.has_threads;
         self.uses_services |= run.uses_services;
+        self.file_evidence = self.file_evidence.max(run.file_evidence);
         self.first_error = self.first_error.take().or(run.first_error);
         self.leaks.add(&run.leaks);
         self.crash_sites.merge(run.crash_sites);

@@ -309,6 +309,9 @@ impl ProgramUnderTest {
     ) {
         let is_probe = known.is_probe;
         nodes.use_machine(&self.machine, plan, is_probe);
+        if known.watches_files {
+            nodes.watch_files();
+        }
         nodes.check_logs(if is_probe {
             &[]
         } else {
@@ -375,7 +378,13 @@ impl ProgramUnderTest {
         let mut failure = nodes.failure_on(&self.machine);
         let busy = failure.take_if(|failure| failure.kind() == FailureKind::BusyMachine);
         recorded.run.machine_was_busy = busy.is_some();
+        // The search reports a death that a fault has caused, with the promise that it needs.
         if stats.is_probe
+            && recorded
+                .run
+                .faults
+                .iter()
+                .all(|fault| fault.began.is_none())
             && let Some(failure) = &failure
         {
             self.probe_deaths

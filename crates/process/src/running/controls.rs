@@ -121,11 +121,6 @@ impl Process {
             .unwrap_or_default()
     }
 
-    /// The number of finished syncs of files in its folder, if its machine can lose power.
-    pub fn file_syncs(&self) -> u64 {
-        self.tracer.as_ref().map_or(0, Tracer::file_syncs)
-    }
-
     /// Lets all that a traced program has written so far survive a power loss.
     pub fn sync_files(&mut self) {
         if let Some(tracer) = &mut self.tracer {

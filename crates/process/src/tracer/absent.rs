@@ -89,10 +89,6 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn file_syncs(&self) -> u64 {
-        match *self {}
-    }
-
     pub(crate) fn sync_files(&mut self) {
         match *self {}
     }

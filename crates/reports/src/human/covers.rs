@@ -51,16 +51,16 @@ pub(super) fn write_logs(out: &mut String, result: &SubjectResult, width: usize)
 }
 
 /// Writes the faults that a passed check could have had. `--verbose` also lists what does not apply.
-pub(super) fn write_left_out(
+pub(super) fn write_not_requested(
     out: &mut String,
     result: &SubjectResult,
     width: usize,
 ) -> fmt::Result {
     let rows = result.covers(&[]);
-    let is_left_out = |row: &&CoverageRow| row.state == RowState::NotRequested;
+    let is_not_requested = |row: &&CoverageRow| row.state == RowState::NotRequested;
     let names: Vec<_> = rows
         .iter()
-        .filter(is_left_out)
+        .filter(is_not_requested)
         .map(|row| row.name.as_str())
         .collect();
     if names.is_empty() {
@@ -68,12 +68,12 @@ pub(super) fn write_left_out(
     }
     let remedy = if rows
         .iter()
-        .filter(is_left_out)
+        .filter(is_not_requested)
         .any(|row| row.detail.contains("--faults +"))
     {
         "; add a fault with --faults +NAME"
     } else {
         ""
     };
-    write_line(out, "left out", &(names.join(", ") + remedy), width)
+    write_line(out, "not requested", &(names.join(", ") + remedy), width)
 }

@@ -25,12 +25,30 @@ const MAX_LINES: usize = 20;
 /// The number of last operations that are shown of a failure. The timeline has all of them.
 const LAST_OPERATIONS: usize = 4;
 
-/// Writes the findings, and then the other results.
+/// Writes the findings, and then the other results. No `VALID` follows a finding: other subjects come first, and a subject
+/// with a finding is not valid.
 pub(super) fn write_findings(
     out: &mut String,
     report: &Report,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
+    let has_passed = |result: &SubjectResult| {
+        result.proof.is_none() && report.outcome_of(result) == Outcome::Valid && !result.failed()
+    };
+    let has_finding = |result: &SubjectResult| {
+        let is_same = |other: &SubjectResult| {
+            other.store == result.store && other.basis.profile == result.basis.profile
+        };
+        report
+            .subjects
+            .iter()
+            .any(|other| other.proof.is_some() && is_same(other))
+    };
+    for result in &report.subjects {
+        if has_passed(result) && !has_finding(result) {
+            write_headline(out, result, report, &dialect_of(result))?;
+        }
+    }
     let mut has_earlier = false;
     for result in &report.subjects {
         if let Some(proof) = &result.proof {
@@ -43,10 +61,15 @@ pub(super) fn write_findings(
         .iter()
         .filter(|result| result.proof.is_none())
     {
-        if report.outcome_of(result) == Outcome::Valid && !result.failed() {
-            write_headline(out, result, report, &dialect_of(result))?;
-        } else {
+        if !has_passed(result) {
             write_result(out, result, report, false, (canvas, width))?;
+        } else if has_finding(result) {
+            let claim = result.claim_name();
+            writeln!(
+                out,
+                "other runs passed: claim {claim}{}",
+                dialect_of(result)
+            )?;
         }
     }
     write_interruption(out, report)

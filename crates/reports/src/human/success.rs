@@ -11,7 +11,7 @@ use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{
     check::{kinds_left_out, notes_on_time, write_headline},
-    covers::{write_left_out, write_logs, write_rows},
+    covers::{write_logs, write_not_requested, write_rows},
     figures::{write_efficiency, write_saved_first},
     text::{count, row, thousands},
 };
@@ -82,7 +82,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         write_logs(&mut text, result, width)?;
         write_rows(&mut text, &result.omissions(), width)?;
         if report.subjects.len() == 1 {
-            write_left_out(&mut text, result, width)?;
+            write_not_requested(&mut text, result, width)?;
         }
         out.push_str(&text);
     }

@@ -293,23 +293,6 @@ pub(super) fn store(result: &SubjectResult, report: &Report) -> Json {
     json!(store)
 }
 
-/// What probes saw broken, with the flags that demand it.
-fn broken_promises(result: &SubjectResult) -> Option<String> {
-    let mut rows = result.omissions();
-    rows.retain(|row| row.state == sibcheck_results::RowState::NotPromised);
-    let faults = sibcheck_results::grouped(&rows)
-        .into_iter()
-        .map(|(_, text)| text);
-    let all: Vec<_> = result
-        .basis
-        .broken_promises
-        .clone()
-        .into_iter()
-        .chain(faults)
-        .collect();
-    (!all.is_empty()).then(|| all.join("; "))
-}
-
 fn isolation(levels: &Levels) -> objects::Isolation {
     objects::Isolation {
         holds: levels.hold.iter().map(|level| level.name()).collect(),
@@ -414,7 +397,7 @@ fn program(program: &ProgramFigures, result: &SubjectResult) -> objects::Program
         rungs: levels.collect(),
         file_operations: result.basis.crash_sites.len(),
         file_operations_hit: result.basis.crash_sites_hit(),
-        broken_promises: broken_promises(result),
+        broken_promises: result.basis.broken_promises.clone(),
         messages: program.messages,
         messages_between_nodes: program.sent.clone(),
         not_taken: program

@@ -1,50 +1,11 @@
-//! Probes whether writes are durable when nodes are killed, and whether they are meant to be.
+//! Probes whether writes are durable when nodes are killed.
 
-use std::time::Duration;
-
-use sibcheck_simulator::{
-    with_schema,
-    workloads::{Schema as _, Topology, Workload},
-};
+use sibcheck_simulator::{with_schema, workloads::Workload};
 
 use super::{Inconclusive, Prober, vocabulary::ProbeClient};
 
-/// The number of writes that must each be synced. An earlier one may have created the files.
-const SYNCED_WRITES: u32 = 3;
-
-/// The pause before each. It outlasts the work on the previous write, but not the interval of a lazy sync.
-const PAUSE: Duration = Duration::from_millis(3);
-
 impl Prober {
-    /// Whether some node syncs one of its files or folders between each write and its acknowledgement.
-    pub(crate) fn syncs_before_acknowledging(&mut self) -> bool {
-        self.end();
-        self.watches_syncs = true;
-        let dialect = self.program.dialect.clone();
-        let syncs = with_schema!(dialect.schema(), W, schema => {
-            let values: Vec<_> = (0..=SYNCED_WRITES as usize).map(|at| W::plain_value(at, true)).collect();
-            let mut client = ProbeClient::<W>::new(schema, &values, self);
-            self.once(|cluster| {
-                cluster.send_greeting(schema.greeting(cluster.names(), Topology::default()))?;
-                if !cluster.is_simulated() || !client.write_or_read_back(cluster, 0, false)? {
-                    return Ok(false);
-                }
-                for value in 1..=SYNCED_WRITES {
-                    cluster.run_for(PAUSE)?;
-                    let before = cluster.file_syncs();
-                    if !client.write(cluster, value)? || cluster.file_syncs() == before {
-                        return Ok(false);
-                    }
-                }
-                Ok(true)
-            })
-        });
-        self.watches_syncs = false;
-        syncs == Some(true)
-    }
-
-    /// Whether writes are still there after all nodes were killed and started again. A cluster that keeps
-    /// everything in memory loses them, and promises nothing else.
+    /// Whether writes are still there after all nodes were killed and started again.
     pub fn survives_crashes(&mut self) -> bool {
         // A store that saves in batches cannot have ended one after both numbers of writes.
         (1..=2).all(|writes| {

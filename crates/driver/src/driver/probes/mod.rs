@@ -58,8 +58,6 @@ pub struct Prober {
     nodes: u32,
     /// Whether probes use a simulated clock, which some programs do not allow.
     simulated: bool,
-    /// Whether the syncs of new clusters take time and are counted.
-    watches_syncs: bool,
     network: NetworkKind,
     /// The ports on localhost, in namespaces.
     pub localhost_ports: LocalhostPorts,
@@ -101,7 +99,6 @@ impl Prober {
             },
             nodes: nodes.max(1),
             simulated: true,
-            watches_syncs: false,
             network: NetworkKind::Simulated,
             localhost_ports: LocalhostPorts::default(),
             machine: machine.clone(),
@@ -263,7 +260,7 @@ impl Prober {
                 &self.machine,
                 self.nodes,
                 (&folder, namespaces.map(|(namespaces, _)| namespaces)),
-                (self.simulated, self.watches_syncs),
+                self.simulated,
                 ids,
             )
         };

@@ -141,6 +141,8 @@ pub(crate) struct Tracer {
     folder: Folder,
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
+    /// The files that it has read, if they are recorded.
+    read_files: Option<crate::SharedFiles>,
     crash_point: CrashPoint,
     disk: FailingDisk,
     sites: Sites,
@@ -167,6 +169,7 @@ impl Tracer {
             storage.tear_seed = options
                 .tears_writes
                 .then(|| mixed(tracing.seed, tracing.stream));
+            storage.synced_files = options.file_use.as_ref().map(|files| files.synced.clone());
             io::Result::Ok(storage)
         };
         let storage = tracing.storage.then(begin).transpose()?;
@@ -202,6 +205,7 @@ impl Tracer {
             sockets: Sockets::new(tracing.stream, options.tap.clone()),
             folder: Folder::new(folder, rules.has_launcher)?,
             storage,
+            read_files: options.file_use.as_ref().map(|files| files.read.clone()),
             crash_point: CrashPoint::None,
             disk: FailingDisk::default(),
             sites: Sites::default(),
@@ -231,13 +235,6 @@ impl Tracer {
     /// Takes the sites of the file operations since the last call.
     pub(crate) fn take_sites(&mut self) -> Vec<u64> {
         std::mem::take(&mut self.sites.recorded)
-    }
-
-    /// The number of finished syncs of its own files, if their durable state is tracked.
-    pub(crate) fn file_syncs(&self) -> u64 {
-        self.storage
-            .as_ref()
-            .map_or(0, |storage| storage.file_syncs)
     }
 
     /// Makes all that the program has written so far durable.

@@ -26,6 +26,8 @@ pub(super) struct Rules {
     pub(super) starts_with_files: bool,
     /// The sites of crash points are recorded.
     pub(super) records_sites: bool,
+    /// The files that it reads are recorded.
+    pub(super) records_reads: bool,
     /// Everything that makes data durable is recorded.
     pub(super) durability: bool,
     /// Sockets get their ephemeral ports in turn.
@@ -53,6 +55,7 @@ impl Rules {
             file_operations: tracing.file_operations || tracing.storage,
             starts_with_files: false,
             records_sites: options.records_sites && tracing.file_operations,
+            records_reads: options.file_use.is_some(),
             durability: tracing.storage,
             fixed_ports: is_server,
             hides_usage: is_server,

@@ -17,13 +17,10 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Namespaces, NotIdleReason, Process, StdoutLine, WaitOutcome, WorkTimes,
-    await_any, await_startup, now,
+    ExternalError, Idle, Namespaces, NotIdleReason, Process, StdoutLine, WaitOutcome, await_any,
+    await_startup, now,
 };
-use sibcheck_simulator::{
-    plans::Machine,
-    simulation::{Leadership, Nanos},
-};
+use sibcheck_simulator::{plans::Machine, simulation::Leadership};
 
 use crate::{
     big_integers,
@@ -115,13 +112,10 @@ impl ProbeCluster {
         machine: &Machine,
         nodes: u32,
         (folder, namespaces): (&Path, Option<Namespaces>),
-        (simulated, watches_syncs): (bool, bool),
+        simulated: bool,
         ids: MessageIds,
     ) -> Result<Self, ProbeError> {
-        let mut options = spawn_options(machine);
-        if watches_syncs {
-            options.work_times = slow_syncs();
-        }
+        let options = spawn_options(machine);
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let stderr_file = |name: &Actor| folder.join(format!("{name}.stderr"));
         let mut members = Vec::new();
@@ -130,7 +124,7 @@ impl ProbeCluster {
             let mut launch = program
                 .launch(name.as_str(), folder.join(name.as_str()), stderr_file(name))
                 .map_err(not_started)?;
-            launch.tracing = simulated.then(|| probe_tracing(machine, node, watches_syncs));
+            launch.tracing = simulated.then(|| probe_tracing(machine, node));
             if let Some(namespaces) = &namespaces {
                 launch = namespaces
                     .wrap(node as usize, launch)
@@ -226,14 +220,6 @@ impl ProbeCluster {
     /// Whether a node busy-polls for input.
     pub(super) fn is_busy_polling(&self) -> bool {
         (self.members.iter()).any(|member| member.node.process.is_busy_polling())
-    }
-
-    /// The number of finished syncs of the nodes' files, if they are watched.
-    pub(super) fn file_syncs(&self) -> u64 {
-        self.members
-            .iter()
-            .map(|member| member.node.process.file_syncs())
-            .sum()
     }
 
     /// Whether a node has called a service.
@@ -583,13 +569,4 @@ impl ProbeCluster {
 
 fn to_u32(node: usize) -> u32 {
     u32::try_from(node).unwrap_or(u32::MAX)
-}
-
-/// Syncs take time, so that a response that does not wait for one comes before its end.
-fn slow_syncs() -> WorkTimes {
-    WorkTimes {
-        sync: Nanos::from_micros(100).0,
-        busy_period: Nanos::from_millis(2).0,
-        ..WorkTimes::default()
-    }
 }

@@ -124,8 +124,8 @@ pub(super) struct Storage {
     times: Times,
     files: BTreeMap<u64, SyncedFile>,
     last_sync: SyncId,
-    /// The number of finished syncs that covered a file in the folder.
-    pub(super) file_syncs: u64,
+    /// The files that finished syncs have covered, if they are recorded.
+    pub(super) synced_files: Option<crate::SharedFiles>,
     /// What the syncs in flight will make durable, oldest first.
     pending_files: Vec<Snapshot>,
     pending_names: BTreeMap<SyncId, (NameTable, Times)>,
@@ -156,7 +156,7 @@ impl Storage {
             times: Times::new(),
             files: BTreeMap::new(),
             last_sync: SyncId::default(),
-            file_syncs: 0,
+            synced_files: None,
             pending_files: Vec::new(),
             pending_names: BTreeMap::new(),
             truncations: BTreeMap::new(),
@@ -276,12 +276,13 @@ impl Storage {
             .extract_if(.., has_ended)
             .collect::<Vec<_>>()
         {
+            if let Some(files) = &self.synced_files {
+                files.insert(snapshot.inode);
+            }
             self.track(|storage| storage.commit(snapshot));
         }
         if let Some((names, times)) = self.pending_names.remove(&sync) {
             self.pending_names.retain(|other, _| *other > sync);
-            let is_covered = |entry: &EntryTarget| matches!(entry, EntryTarget::File(inode) if inodes.contains(inode));
-            self.file_syncs += u64::from(names.values().any(is_covered) || names != self.names);
             (self.names, self.times) = (names, times);
             self.forget_removed();
         }

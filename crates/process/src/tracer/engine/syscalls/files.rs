@@ -51,6 +51,28 @@ impl CrashPoint {
 }
 
 impl Tracer {
+    /// Records the file in the node's folder that a call reads, or opens only for reading.
+    pub(super) fn record_read(&self, call: &Call) {
+        let Some(files) = &self.read_files else {
+            return;
+        };
+        let is_read_only = |position| {
+            call.syscall.int(position).cast_signed() & (libc::O_ACCMODE | libc::O_PATH)
+                == libc::O_RDONLY
+        };
+        let is_read = match call.name {
+            "open" => is_read_only(1),
+            "openat" => is_read_only(2),
+            name => matches!(name, "read" | "readv" | "pread64" | "preadv" | "preadv2"),
+        };
+        if is_read
+            && let Some(file) = Change::of(call).file.within(&self.folder, call.tid)
+            && let Some(metadata) = file.metadata()
+        {
+            files.insert(metadata.ino());
+        }
+    }
+
     /// Records a file operation, and returns the fault that strikes it.
     pub(super) fn fault_at(&mut self, call: &Call) -> Option<FileFault> {
         if self.disk.ends_stall(call.tid) {

@@ -242,6 +242,7 @@ impl Tracer {
             EntryAction::Pass
         } else if let Some(row) = table::find(call.syscall.number) {
             call.name = row.name;
+            self.record_read(&call);
             (row.handler)(self, &call)?
         } else {
             // A filter of the program's own has stopped it.

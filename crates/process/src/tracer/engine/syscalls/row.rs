@@ -47,6 +47,7 @@ impl SyscallRow {
                     Scope::Watch
                         | Scope::Signals
                         | Scope::FileStatus
+                        | Scope::RecordsReads
                         | Scope::Redirects
                         | Scope::Redirected
                 )
@@ -75,6 +76,7 @@ pub(super) enum Scope {
     Redirects,
     /// Those that have closed one of these, or replaced it by a file.
     Redirected,
+    RecordsReads,
     SlowDisk,
     HiddenUsage,
     /// Those that have opened a random device, if that is the call's first argument.
@@ -95,6 +97,7 @@ impl Scope {
             Self::Preemption => rules.preempts_at_writes,
             Self::FileOperations => rules.file_operations,
             Self::FileStatus => rules.starts_with_files,
+            Self::RecordsReads => rules.records_reads,
             Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,
             Self::HiddenUsage => rules.hides_usage,
             Self::RandomDevice | Self::Sockets | Self::Redirected => false,

@@ -48,7 +48,8 @@ const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
 static TABLE: &[SyscallRow] = rows! {
     futex             202  98 futex::futex,           [All: TimedFutexWait, WakerFirst: Futex(FUTEX_WAITS),
                                                        WokenFirst: Futex(FUTEX_WAKES), Watch: Always], Event;
-    read                0  63 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
+    read                0  63 io::read,               [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio,
+                                                       RecordsReads: NotStdio], Read;
     write               1  64 io::write,              [All: NotStdio, Preemption: Always, Watch: Always, Redirected: Stdio(0)];
 
     // Waits.
@@ -120,7 +121,8 @@ static TABLE: &[SyscallRow] = rows! {
     open                2   _ io::open,               [All: Always];
     openat            257  56 io::openat,             [All: Always];
     close               3  57 io::close,              [StrictTurns: Always, Redirects: Stdio(0)];
-    readv              19  65 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio], Read;
+    readv              19  65 io::readv,              [StrictTurns: Always, RandomDevice: Always, Sockets: NotStdio,
+                                                       RecordsReads: NotStdio], Read;
     writev             20  66 io::writev,             [All: NotStdio, Preemption: Always, StrictTurns: Always, Redirected: Stdio(0)];
     pwrite64           18  68 io::pwrite,             [All: NotStdio, Preemption: Always, Redirects: Stdio(0)];
     pwritev           296  70 io::pwrite,             [All: NotStdio, Preemption: Always, Redirects: Stdio(0)];
@@ -176,9 +178,9 @@ static TABLE: &[SyscallRow] = rows! {
 
     // Randomness.
     getrandom         318 278 random::getrandom,      [All: Always];
-    pread64            17  67 random::read,           [RandomDevice: Always];
-    preadv            295  69 random::readv,          [RandomDevice: Always];
-    preadv2           327 286 random::readv,          [RandomDevice: Always];
+    pread64            17  67 random::read,           [RandomDevice: Always, RecordsReads: NotStdio];
+    preadv            295  69 random::readv,          [RandomDevice: Always, RecordsReads: NotStdio];
+    preadv2           327 286 random::readv,          [RandomDevice: Always, RecordsReads: NotStdio];
     dup                32  23 random::dup,            [RandomDevice: Always];
 
     // Timers. The other interval timers measure CPU time.

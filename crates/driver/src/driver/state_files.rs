@@ -1,0 +1,119 @@
+//! Watches whether nodes keep their state in files, during a run in which each restarts cleanly once.
+//!
+//! A file holds state if it changes after the clients have begun, and the node syncs it while it serves or reads it after the
+//! restart. A sync during the shutdown does not count, since loggers make one.
+
+use std::{
+    collections::BTreeSet,
+    fs::Metadata,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+};
+
+use sibcheck_process::{
+    FileUse,
+    node_folder::{self, Listing},
+};
+use sibcheck_simulator::workloads::Workload;
+
+use super::External;
+
+/// What nodes were seen to do with their files, from the weakest evidence of persistence to the strongest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum FileEvidence {
+    /// No file has changed.
+    #[default]
+    Unchanged,
+    /// A file has changed, as a log does.
+    Changed,
+    /// Such a file was synced, or read after a restart.
+    Persisted,
+}
+
+/// The files of one node.
+#[derive(Debug, Default)]
+pub(super) struct StateFiles {
+    folder: PathBuf,
+    /// What the tracer records of the node's current incarnation.
+    file_use: FileUse,
+    /// The files when the clients began.
+    initial: Listing,
+    /// Whether a changed file was synced before the node stopped.
+    has_synced: bool,
+    /// The inodes of the files that had changed at the latest start.
+    changed: BTreeSet<u64>,
+    has_begun: bool,
+}
+
+impl StateFiles {
+    /// Notes that the clients begin.
+    pub(super) fn on_begin(&mut self) {
+        self.initial = list(&self.folder);
+        self.file_use.synced.take();
+        self.has_begun = true;
+    }
+
+    /// Notes that the node is about to shut down.
+    pub(super) fn on_stop(&mut self) {
+        self.has_synced |= !self
+            .changed_files()
+            .is_disjoint(&self.file_use.synced.take());
+    }
+
+    /// Notes that the node is about to start, and returns where its tracer is to record the use of files.
+    pub(super) fn on_spawn(&mut self) -> FileUse {
+        if self.has_begun {
+            self.changed = self.changed_files();
+        }
+        self.file_use = FileUse::default();
+        self.file_use.clone()
+    }
+
+    /// The inodes of the files with content that are new or have changed since the clients began.
+    fn changed_files(&self) -> BTreeSet<u64> {
+        let version = |file: &Metadata| (file.ino(), file.len(), file.modified().ok());
+        let mut files = list(&self.folder);
+        files.retain(|path, file| {
+            file.is_file()
+                && file.len() > 0
+                && self.initial.get(path).map(version) != Some(version(file))
+        });
+        files.values().map(Metadata::ino).collect()
+    }
+
+    fn take_evidence(&self) -> FileEvidence {
+        if self.has_synced || !self.changed.is_disjoint(&self.file_use.read.take()) {
+            FileEvidence::Persisted
+        } else if self.changed.is_empty() {
+            FileEvidence::Unchanged
+        } else {
+            FileEvidence::Changed
+        }
+    }
+}
+
+/// Lists a folder. One that cannot be read is no evidence.
+fn list(folder: &Path) -> Listing {
+    node_folder::list(folder).unwrap_or_default()
+}
+
+impl<W: Workload> External<'_, W> {
+    /// Watches the files of all nodes, which have not started yet.
+    pub(crate) fn watch_files(&mut self) {
+        let files = self.names.iter().map(|name| StateFiles {
+            folder: self.folder.join(name.as_str()),
+            ..StateFiles::default()
+        });
+        self.state_files = files.collect();
+        if let Some(time) = self.time.simulated_mut() {
+            // Syncs are tracked only on machines that can lose power.
+            time.power_losses = (0..).take(self.names.len()).collect();
+        }
+    }
+
+    /// Takes the strongest evidence of any node.
+    pub(crate) fn take_file_evidence(&self) -> FileEvidence {
+        let evidence = self.state_files.iter().map(StateFiles::take_evidence);
+        evidence.max().unwrap_or_default()
+    }
+}
