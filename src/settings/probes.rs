@@ -12,7 +12,9 @@ use sibcheck_campaign::{
 };
 use sibcheck_checkers::Claim;
 use sibcheck_driver::{
-    driver::{DetectionError, Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Vocabulary},
+    driver::{
+        DetectionError, Inconclusive, NodeNames, ProbeDeaths, Prober, Program, Support, Vocabulary,
+    },
     program_under_test::{
         Experiment, LogChecks, Logging, may_follow_leader, settle_real_time, settle_time,
     },
@@ -56,6 +58,8 @@ pub(crate) struct Probes {
     pub(crate) supported_dialects: Vec<NamedDialect>,
     /// The evidence for the extensions among them.
     pub(crate) extensions: Vec<String>,
+    /// What the program does with `delete` and `join`, if these were probed.
+    requests: BTreeMap<&'static str, Support>,
     dialects_fact: Fact,
     /// The results of [`Probes::draft`].
     drafts: Vec<Draft>,
@@ -104,6 +108,7 @@ impl Probes {
                 .clone()
                 .map_or_else(|| profile.dialects.clone(), |only| vec![only]),
             extensions: Vec::new(),
+            requests: BTreeMap::new(),
             dialects_fact: Fact::Declared,
             storage: BTreeMap::new(),
             with_leader: None,
@@ -156,8 +161,20 @@ impl Probes {
         if is_cheap {
             prober.add_tasks(&mut found);
             if self.policy.inference == Inference::Full {
-                self.extensions = prober.add_register_options(&mut found);
+                if prober.add_retries(&mut found) {
+                    let evidence = "retries: nodes validate client_id and seq";
+                    self.extensions.push(evidence.to_owned());
+                }
                 prober.add_quorum_options(&mut found);
+            }
+            if self.policy.inference >= Inference::Cheap {
+                self.requests = prober.add_requests(&mut found);
+            }
+            for (request, support) in &self.requests {
+                if support.is_demanded() {
+                    let evidence = format!("the request {request}: a node handles it");
+                    self.extensions.push(evidence);
+                }
             }
             prober.add_combined_tasks(&mut found);
         }
@@ -259,6 +276,7 @@ impl Probes {
             declared,
             topics: BTreeMap::new(),
             vocabulary: Vocabulary::default(),
+            extensions: self.requests.clone(),
             is_restless: false,
             is_paced: false,
             clock_refused: None,
@@ -486,15 +504,15 @@ impl Probes {
         let untried = vocabulary
             .not_taken
             .iter()
-            .filter(|kind| !kind.was_tried())
+            .filter(|kind| kind.is_untested)
             .count();
         Ok(Some(
             match (vocabulary.not_taken.len() - untried, untried) {
-                (0, 0) => "all kinds were read back".to_owned(),
-                (failed, 0) => format!("{failed} of the kinds failed to be read back"),
-                (failed, _) => format!(
-                    "{failed} of the kinds failed to be read back, and {untried} are unknown"
-                ),
+                (0, 0) => "all kinds are supported".to_owned(),
+                (others, 0) => format!("{others} of the kinds are unsupported"),
+                (others, _) => {
+                    format!("{others} of the kinds are unsupported, and {untried} were not probed")
+                }
             },
         ))
     }

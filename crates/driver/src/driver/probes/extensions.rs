@@ -1,14 +1,35 @@
 //! Probes for the dialects that a program speaks besides those that are detected by their message types.
 //!
-//! Some programs acknowledge anything, so each optional feature needs a rejection as evidence:
+//! Some programs acknowledge anything, so each optional feature needs more than a success as evidence:
 //!
-//! - Deletes and membership changes: the program accepts `delete` or `join`, but rejects unknown requests.
+//! - Deletes and membership changes: the program handles the requests (`requests.rs`).
 //! - Retries: it rejects a write that has `client_id` but no `seq`, or the reverse. It need not deduplicate them.
 //! - Quorums: it rejects a read whose `r` is too large. Then R = 1, W = N and R = N, W = 1 are tested.
 
-use sibcheck_simulator::workloads::{Dialect, collections::Messages, registers::Task};
+use std::collections::BTreeMap;
 
-use super::Prober;
+use sibcheck_simulator::{
+    with_schema,
+    workloads::{Dialect, Schema as _, Workload, collections::Messages, registers::Task},
+};
+
+use super::{
+    Prober,
+    requests::{OptionalRequest, Support},
+    vocabulary::ProbeClient,
+};
+
+/// The position of the first dialect of registers that can be extended.
+fn position_of_base(found: &[Dialect]) -> Option<usize> {
+    let is_base = |dialect| matches!(dialect, &Dialect::Store(Task::Retries) | &Dialect::LinKv);
+    found.iter().position(is_base)
+}
+
+/// Whether a dialect has a message of this type.
+fn has_message(dialect: &Dialect, kind: &str) -> bool {
+    let messages = with_schema!(dialect.schema(), W, schema => schema.messages());
+    messages.iter().any(|(own, _)| own == kind)
+}
 
 impl Prober {
     /// Adds the dialects of the tasks that a program does, if it speaks `lin-kv`. Retries come first, since their check covers
@@ -26,28 +47,51 @@ impl Prober {
         }
     }
 
-    /// Extends the first dialect of registers by the retries, deletes and membership changes that a program offers. Returns
-    /// the evidence for each.
-    pub fn add_register_options(&mut self, found: &mut Vec<Dialect>) -> Vec<String> {
-        let (retries, mut evidence) = (Dialect::Store(Task::Retries), Vec::new());
-        let is_base = |dialect: &Dialect| *dialect == retries || *dialect == Dialect::LinKv;
-        let Some(at) = found.iter().position(is_base) else {
-            return evidence;
+    /// Adds the dialect of retries if a program offers them, although it does not deduplicate them. Returns whether it does.
+    pub fn add_retries(&mut self, found: &mut Vec<Dialect>) -> bool {
+        let Some(at) = position_of_base(found) else {
+            return false;
         };
-        if found[at] != retries && self.validates_sequence_numbers() {
-            evidence.push("retries: nodes validate client_id and seq".to_owned());
-            found.insert(at, retries);
+        let is_new = found[at] == Dialect::LinKv && self.validates_sequence_numbers();
+        if is_new {
+            found.insert(at, Dialect::Store(Task::Retries));
         }
-        for request in ["delete", "join"] {
-            if let Some(extended) = found[at]
-                .extended(request)
-                .filter(|_| self.accepts(request))
+        is_new
+    }
+
+    /// Extends the first dialect of registers by `delete` and `join`, if a program handles them. Returns what it does with
+    /// each.
+    pub fn add_requests(&mut self, found: &mut [Dialect]) -> BTreeMap<&'static str, Support> {
+        let mut supports = BTreeMap::new();
+        let Some(at) = position_of_base(found) else {
+            return supports;
+        };
+        let Some(dialect) = found[at].extended("join") else {
+            return supports;
+        };
+        self.end();
+        with_schema!(dialect.schema(), W, schema => {
+            let values = [<W as Workload>::plain_value(0, true)];
+            let mut client = ProbeClient::<W>::new(schema, &values, self);
+            supports.insert("delete", self.support(&mut client, OptionalRequest::Delete));
+            supports.insert("join", self.membership_support(&mut client));
+        });
+        self.end();
+        self.remove_files();
+        for (request, support) in &mut supports {
+            // There the request has other fields.
+            if matches!(support, Support::Failed(_))
+                && let Some(other) = found.iter().find(|other| has_message(other, request))
             {
-                evidence.push(format!("the request {request}: a node accepted it"));
+                *support = Support::Unsupported(format!("it belongs to the dialect {other}"));
+            }
+            if support.is_demanded()
+                && let Some(extended) = found[at].extended(request)
+            {
                 found[at] = extended;
             }
         }
-        evidence
+        supports
     }
 
     /// Adds the dialects that combine transactions with regions, if a program speaks their parts and collects garbage. They

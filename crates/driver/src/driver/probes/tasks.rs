@@ -75,13 +75,6 @@ impl Prober {
         accepts.unwrap_or(false)
     }
 
-    /// Whether a program that speaks `lin-kv` carries out requests of this type, as opposed to acknowledging any type.
-    pub(super) fn accepts(&mut self, kind: &str) -> bool {
-        let bodies = [kind, "no_such_request"].map(|kind| json!({"type": kind, "key": 0}));
-        self.outcomes(&bodies)
-            .is_some_and(|[own, control]| own == Some(true) && control != Some(true))
-    }
-
     /// Whether the program accepts a write with a `client_id` and a `seq`, and refuses one that has only either of them.
     /// Then it offers retries, even if it fails to deduplicate them.
     pub(super) fn validates_sequence_numbers(&mut self) -> bool {

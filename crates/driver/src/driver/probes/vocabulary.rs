@@ -1,82 +1,22 @@
-//! Probes which kinds of keys and values a program accepts, and whether it supports all requests.
-//!
-//! For each kind, all its shapes are written one after the other, and read back. A kind counts as not
-//! accepted when one of them is refused, not answered, or returned as something else: tests for
-//! siblings need not care about such values, which would only hide real findings. Whether two keys or
-//! values are mistaken for one another is *not* tried here, since that is a violation. So is a value that is acknowledged
-//! and then lost: its kind stays in the runs, unless the program keeps no value of that JSON type.
-//!
-//! One cluster is used for all kinds as long as it runs, responds, and still accepts plain values, so the outcome is
-//! the same for every cluster of a deterministic program. All requests go to one node that accepts them. This costs two
-//! requests per shape, about two hundred in all, and a new cluster for each that was lost.
+//! The client of a probe cluster, which writes and reads in the program's dialect.
 
-use std::{
-    mem::{Discriminant, discriminant},
-    time::Duration,
-};
+use std::{fmt, time::Duration};
 
-use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
-use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_checkers::{display, numbers::make_numbers_exact};
+use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
-    plans::{DataKind, Table},
+    plans::Table,
     protocol::ErrorCode,
-    with_schema,
-    workloads::{ClientRequest, Codec, Workload},
+    workloads::{ClientRequest, Codec, Schema as _, Workload},
 };
 use sibcheck_stores::Key;
 
 use crate::driver::FailureKind;
 
-use super::{Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError};
-
-/// A kind of keys or values that a program does not accept.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UnsupportedKind {
-    /// The kind.
-    pub kind: DataKind,
-    /// The result, in a few words.
-    pub how: String,
-}
-
-impl UnsupportedKind {
-    /// Whether the probe got as far as this kind. If not, it is left out although the program may accept it.
-    pub fn was_tried(&self) -> bool {
-        !self.how.starts_with("not tried")
-    }
-}
-
-/// A request of the dialect that a program does not support. Stores can be checked without it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct UnknownRequest {
-    /// Its type.
-    pub request: String,
-    /// The result, in a few words.
-    pub how: String,
-}
-
-/// The parts of its dialect's schema that a program accepts.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Vocabulary {
-    /// The kinds of keys and values that it does not accept, in the order of [`DataKind::ALL`]; all kinds, if it
-    /// does not even accept plain ones.
-    pub not_taken: Vec<UnsupportedKind>,
-    /// The request that it does not support, if any: compare-and-set.
-    pub unknown: Option<UnknownRequest>,
-}
-
-/// After this many clusters have died, hung or become useless, no more kinds are tried.
-const MAX_CLUSTERS: u32 = 5;
-
-/// The time limit for everything; kinds that are left then are not tried.
-const TIME_LIMIT: Duration = Duration::from_secs(20);
-
-/// The description of kinds that are left when the time limit expires.
-const OUT_OF_TIME: &str = "not tried, as time ran out";
-
-/// The description of a value that a read lacks after its write was acknowledged.
-const LOST: &str = "was not returned";
+use super::{
+    Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError, requests::OptionalRequest,
+};
 
 /// The number of attempts per node to write a plain value, for nodes that need consensus to respond.
 pub(super) const ROUNDS: usize = 4;
@@ -87,136 +27,53 @@ const FIRST_FRESH_KEY: usize = 1_000;
 /// The name of the client.
 const CLIENT: &str = "c1";
 
-/// The step of a probe that a store need not support.
-const OPTIONAL: &str = "compare-and-set";
+/// The step of a round trip that a store need not support.
+const CAS: &str = "compare-and-set";
 
-impl Prober {
-    /// Probes which parts of its dialect's schema the program accepts. `should_continue` is called between kinds, and
-    /// stops the probe when it returns false.
-    pub fn vocabulary(&mut self, should_continue: impl Fn() -> bool) -> Vocabulary {
-        let dialect = self.program.dialect.clone();
-        let found = with_schema!(dialect.schema(), W, schema => {
-            self.vocabulary_of::<W>(schema, should_continue)
-        });
-        self.end();
-        // Nothing here counts as a failure.
-        self.remove_files();
-        found
+/// What went wrong with a key, a value or a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Problem {
+    /// A request got a definite error.
+    Refused(String),
+    /// A read lacks the value after its write was acknowledged.
+    Lost,
+    /// A request got no response, or an indefinite error. The protocol permits both, so a run may prove nothing.
+    Indefinite(String),
+    /// Anything else, such as another value or a death.
+    Failed(String),
+}
+
+impl Problem {
+    /// That of a request without a response.
+    pub(super) fn silence() -> Self {
+        Self::Indefinite("got no response".to_owned())
     }
 
-    fn vocabulary_of<W: Workload>(
-        &mut self,
-        schema: &W::Schema,
-        should_continue: impl Fn() -> bool,
-    ) -> Vocabulary {
-        let shapes = DataKind::ALL.into_iter().flat_map(shapes);
-        let mut values = vec![W::plain_value(0, true)];
-        values
-            .extend(shapes.filter_map(|(table, shape)| (table == Table::Values).then_some(shape)));
-        let watch = Stopwatch::start();
-        let max_started = self.started + MAX_CLUSTERS;
-        let mut vocabulary = Vocabulary::default();
-        let mut client = None;
-        let mut skip_reason = None;
-        let mut kept_types = vec![discriminant(&values[0])];
-        let has_number_keys = W::plain_key(0).as_str().parse::<u64>().is_ok();
-        let mut rejects_text_keys = false;
-        for kind in DataKind::ALL {
-            if rejects_text_keys && kind.table() == Table::Keys {
-                let how = "is a text, like a key that broke the node".to_owned();
-                vocabulary.not_taken.push(UnsupportedKind { kind, how });
-                continue;
-            }
-            if skip_reason.is_none() && (watch.elapsed() > TIME_LIMIT || !should_continue()) {
-                skip_reason = Some(OUT_OF_TIME.to_owned());
-            }
-            if skip_reason.is_none() && client.is_none() {
-                match self.connect::<W>(schema, &values, max_started, &mut vocabulary.unknown) {
-                    Ok(connected) => client = Some(connected),
-                    Err(why) => skip_reason = Some(why),
-                }
-            }
-            let how = match (&skip_reason, &mut client) {
-                (None, Some(connected)) => {
-                    let result = self
-                        .with_cluster(|cluster| connected.try_kind(cluster, kind, &mut kept_types));
-                    let (how, is_usable) = match result {
-                        Ok(result) => result,
-                        Err(error) => (Some(describe_error(&error)), false),
-                    };
-                    let exhausted = self
-                        .cluster
-                        .as_ref()
-                        .is_some_and(|cluster| !cluster.has_budget());
-                    if exhausted && how.is_some() {
-                        // It may have had no time to respond.
-                        skip_reason = Some(OUT_OF_TIME.to_owned());
-                    } else if !is_usable {
-                        // This is the plainest key that is no number.
-                        rejects_text_keys |= has_number_keys && kind == DataKind::AffixedKeys;
-                        client = None;
-                        self.end();
-                    }
-                    skip_reason.clone().or(how)
-                }
-                (why, _) => why.clone(),
-            };
-            vocabulary
-                .not_taken
-                .extend(how.map(|how| UnsupportedKind { kind, how }));
-        }
-        vocabulary
-            .not_taken
-            .retain(|UnsupportedKind { kind, how }| {
-                let keeps_type = kind
-                    .member(0)
-                    .is_some_and(|value| kept_types.contains(&discriminant(&value)));
-                !(how == LOST && kind.table() == Table::Values && keeps_type)
-            });
-        vocabulary
-    }
-
-    /// Returns a client for a node that accepts plain values. Sets `unknown` if only the optional request fails.
-    ///
-    /// # Errors
-    ///
-    /// With the reason why none of them does, or why no more clusters are started.
-    fn connect<'p, W: Workload>(
-        &mut self,
-        schema: &'p W::Schema,
-        values: &'p [Json],
-        max_started: u32,
-        unknown: &mut Option<UnknownRequest>,
-    ) -> Result<ProbeClient<'p, W>, String> {
-        let interval = self.retry_interval();
-        loop {
-            if self.started >= max_started && self.cluster.is_none() {
-                return Err(format!("not tried after {MAX_CLUSTERS} clusters were lost"));
-            }
-            let mut client = ProbeClient::<W>::new(schema, values, self);
-            client.sends_optional = unknown.is_none();
-            let how = match self.with_cluster(|cluster| client.find_target(cluster, interval)) {
-                Ok(Ok(())) => return Ok(client),
-                Ok(Err(how)) => how,
-                Err(error) => describe_error(&error),
-            };
-            if client.sends_optional && client.step == OPTIONAL {
-                let request = std::mem::take(&mut client.request_type);
-                *unknown = Some(UnknownRequest { request, how });
-                self.end();
-                continue;
-            }
-            return Err(format!("not tried, as a plain value {how}"));
+    /// That of an error in response to a step. An error without a code is indefinite.
+    pub(super) fn of_error(step: &str, code: Option<ErrorCode>) -> Self {
+        let Some(code) = code else {
+            return Self::Indefinite(format!("{step}: an error without a code"));
+        };
+        let how = format!("{step}: error {}", code.number());
+        if code.is_definite() {
+            Self::Refused(how)
+        } else {
+            Self::Indefinite(how)
         }
     }
 }
 
-fn shapes(kind: DataKind) -> impl Iterator<Item = (Table, Json)> {
-    (0..kind.shapes()).filter_map(move |at| Some((kind.table(), kind.member(at)?)))
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Refused(how) | Self::Indefinite(how) | Self::Failed(how) => f.write_str(how),
+            Self::Lost => f.write_str("was not returned"),
+        }
+    }
 }
 
 /// Describes the error with which a request ended a cluster.
-fn describe_error(error: &ProbeError) -> String {
+pub(super) fn describe_error(error: &ProbeError) -> String {
     match error {
         ProbeError::Failed(failure) if failure.kind() == FailureKind::Death => {
             "crashed the node".to_owned()
@@ -231,6 +88,8 @@ fn describe_error(error: &ProbeError) -> String {
 
 /// A client that sends requests to one node of a probe cluster.
 pub(super) struct ProbeClient<'p, W: Workload> {
+    schema: &'p W::Schema,
+    names: Vec<Actor>,
     values: &'p [Json],
     codec: W::Codec<'p>,
     timeout: Duration,
@@ -238,47 +97,139 @@ pub(super) struct ProbeClient<'p, W: Workload> {
     target: usize,
     /// The number of requests so far.
     requests: u32,
-    /// Whether the optional request is made, too.
-    sends_optional: bool,
-    /// The step of the last request, its type, and the error code of its response.
+    /// Whether a round trip ends with a compare-and-set, if the dialect has one.
+    pub(super) sends_cas: bool,
+    /// The step of the last request, and the error code of its response.
     step: &'static str,
-    request_type: String,
     error: Option<ErrorCode>,
 }
 
-/// The result of a request, or a short description of why it failed.
-type ProbeResult<T> = Result<Result<T, String>, ProbeError>;
+/// The result of a request, or why it failed.
+type ProbeResult<T> = Result<Result<T, Problem>, ProbeError>;
 
 impl<'p, W: Workload> ProbeClient<'p, W> {
     pub(super) fn new(schema: &'p W::Schema, values: &'p [Json], prober: &Prober) -> Self {
         let names = (0..prober.nodes).map(|node| prober.program.names.of(node));
         let names: Vec<_> = names.collect();
         Self {
+            schema,
             values,
             codec: W::Codec::new(schema, &names, 1, values),
+            names,
             timeout: prober.response_timeout(),
             target: 0,
             requests: 0,
-            sends_optional: true,
+            sends_cas: true,
             step: "",
-            request_type: String::new(),
             error: None,
         }
     }
 
+    /// Forgets what the responses of an earlier cluster have told it.
+    pub(super) fn reset(&mut self) {
+        self.codec = W::Codec::new(self.schema, &self.names, 1, self.values);
+        self.requests = 0;
+        self.step = "";
+    }
+
+    /// The number of a key that no request has used yet.
+    pub(super) const fn unused_key(&self) -> usize {
+        self.requests as usize
+    }
+
+    /// Whether the last request was a compare-and-set.
+    pub(super) fn has_just_sent_cas(&self) -> bool {
+        self.step == CAS
+    }
+
+    /// The type of compare-and-set, if the dialect has it.
+    pub(super) fn cas_type(&self) -> Option<String> {
+        // Encoding a request uses up a sequence number.
+        let mut codec = W::Codec::new(self.schema, &self.names, 1, self.values);
+        let request = self.client_request(W::plain_key(0), self.payload(CAS, 0)?);
+        let (_, context) = codec.encode(&request);
+        Some(codec.kind(&context).to_owned())
+    }
+
+    /// The bodies that probe an optional request on a numbered key, which has the first value.
+    pub(super) fn bodies(&mut self, request: OptionalRequest, key: usize) -> Vec<Map<String, Json>> {
+        let members = self.schema.members();
+        let mut encode = |step, position| {
+            let payload = self.payload(step, position)?;
+            let request = self.client_request(W::plain_key(FIRST_FRESH_KEY + key), payload);
+            self.requests += 1;
+            Some(self.codec.encode(&request).0)
+        };
+        let bodies = match request {
+            // The first one finds another value, which a program that acknowledges anything does not notice.
+            OptionalRequest::Cas => vec![encode(CAS, 1), encode(CAS, 0)],
+            // A delete is numbered like a write.
+            OptionalRequest::Delete => vec![encode("write", 0).map(|mut body| {
+                body.remove("value");
+                body.insert("type".to_owned(), "delete".into());
+                body
+            })],
+            OptionalRequest::Membership(change) => {
+                vec![members.map(|members| members.body(change))]
+            }
+        };
+        bodies.into_iter().flatten().collect()
+    }
+
+    /// Sends a body to the node of the last request, and returns the body of the response.
+    pub(super) fn send(
+        &self,
+        cluster: &mut ProbeCluster,
+        body: &Map<String, Json>,
+    ) -> Result<Option<Map<String, Json>>, ProbeError> {
+        cluster.request(self.target, body, self.timeout)
+    }
+
+    /// Whether that node reads the first value from a numbered key. `None` if the read fails.
+    pub(super) fn has_plain_value(
+        &mut self,
+        cluster: &mut ProbeCluster,
+        key: usize,
+    ) -> Result<Option<bool>, ProbeError> {
+        let Some(payload) = self.payload("read", 0) else {
+            return Ok(None);
+        };
+        let read = self.request(cluster, "read", W::plain_key(FIRST_FRESH_KEY + key), payload)?;
+        let is_plain = |returned: Vec<Json>| check_returned::<W>(&returned, &self.values[0]).is_ok();
+        Ok(read.ok().map(is_plain))
+    }
+
+    /// The payload of a step of the round trip of a value, if the dialect has that step.
+    fn payload(&self, step: &str, position: u32) -> Option<W::Payload> {
+        let steps = self.codec.probe_requests(position, self.requests.into());
+        let found = steps.into_iter().find(|(name, _)| *name == step);
+        found.map(|(_, payload)| payload)
+    }
+
+    fn client_request(&self, key: Key, payload: W::Payload) -> ClientRequest<W> {
+        ClientRequest {
+            id: self.requests,
+            client: CLIENT.into(),
+            identity: 0,
+            node: u32::try_from(self.target).unwrap_or(0),
+            key,
+            payload,
+        }
+    }
+
     /// Tries one node after the other until one accepts a plain value.
-    fn find_target(&mut self, cluster: &mut ProbeCluster, interval: Duration) -> ProbeResult<()> {
+    pub(super) fn find_target(&mut self, cluster: &mut ProbeCluster, interval: Duration) -> ProbeResult<()> {
         let nodes = cluster.names().len();
         // Nodes that need consensus may still have to elect a leader.
         let rounds = if W::AGREES_FIRST { ROUNDS } else { 1 };
-        let mut optional_failed = 0;
+        let mut cas_failed = 0;
         for attempt in 0.. {
             self.target = attempt % nodes;
             let Err(how) = self.round_trip_fresh_key(cluster, 0)? else {
                 break;
             };
-            optional_failed += usize::from(self.step == OPTIONAL);
-            if attempt + 1 == rounds * nodes || optional_failed > nodes || !cluster.has_budget() {
+            cas_failed += usize::from(self.step == CAS);
+            if attempt + 1 == rounds * nodes || cas_failed > nodes || !cluster.has_budget() {
                 return Ok(Err(how));
             }
             cluster.run_for(interval)?;
@@ -286,17 +237,17 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         Ok(Ok(()))
     }
 
-    /// Writes and reads all shapes of a kind. Returns what is wrong with it, if anything, and whether the
-    /// cluster is still usable. Adds the JSON types of the values that were read back to `kept_types`.
-    fn try_kind(
+    /// Writes and reads keys or values. Returns what went wrong, if anything, and whether the cluster is still usable. A
+    /// refusal of one value is returned only if nothing worse happens to the others.
+    pub(super) fn try_shapes(
         &mut self,
         cluster: &mut ProbeCluster,
-        kind: DataKind,
-        kept_types: &mut Vec<Discriminant<Json>>,
-    ) -> Result<(Option<String>, bool), ProbeError> {
-        let mut first_problem = None;
-        for (table, shape) in shapes(kind) {
-            let key = match (table, &shape) {
+        table: Table,
+        shapes: &[Json],
+    ) -> Result<(Option<Problem>, bool), ProbeError> {
+        let mut refusal = None;
+        for shape in shapes {
+            let key = match (table, shape) {
                 (Table::Keys, Json::String(key)) => Some(Key::from(key.as_str())),
                 (Table::Keys, _) => continue,
                 (Table::Values, _) => None,
@@ -304,26 +255,30 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             let position = self
                 .values
                 .iter()
-                .position(|value| key.is_none() && *value == shape);
+                .position(|value| key.is_none() && value == shape);
             let position = position.unwrap_or(0);
             let mut result = self.round_trip(cluster, key.clone(), position)?;
             // It may have been refused for another reason, such as an election.
-            if result.is_err() && W::AGREES_FIRST && self.round_trip_fresh_key(cluster, 0)?.is_ok()
+            let is_indefinite = key.is_none() && matches!(result, Err(Problem::Indefinite(_)));
+            if (is_indefinite || result.is_err() && W::AGREES_FIRST) && self.round_trip_fresh_key(cluster, 0)?.is_ok()
             {
                 result = self.round_trip(cluster, key, position)?;
             }
-            let Err(how) = result else {
-                kept_types.push(discriminant(&self.values[position]));
+            let Err(problem) = result else {
                 continue;
             };
             // A value that it does not accept may have broken the node for later ones.
             let is_usable = self.round_trip_fresh_key(cluster, 0)?.is_ok();
-            // After a loss, the other shapes show whether it keeps any value of the type.
-            if first_problem.get_or_insert(how) != LOST || !is_usable {
-                return Ok((first_problem, is_usable));
+            if !is_usable && let Problem::Indefinite(how) = problem {
+                // The value need not be the cause.
+                return Ok((Some(Problem::Failed(how)), false));
             }
+            if table == Table::Keys || !is_usable || !matches!(problem, Problem::Refused(_)) {
+                return Ok((Some(problem), is_usable));
+            }
+            refusal.get_or_insert(problem);
         }
-        Ok((first_problem, true))
+        Ok((refusal, true))
     }
 
     /// Whether a node accepts a plain write.
@@ -366,7 +321,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
         let mut returned = Vec::new();
         for (step, payload) in self.codec.probe_requests(0, self.requests.into()) {
-            if step != OPTIONAL {
+            if step != CAS {
                 let Ok(values) = self.request(cluster, step, key.clone(), payload)? else {
                     return Ok((false, false));
                 };
@@ -430,7 +385,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let value = &self.values[position];
         let position = u32::try_from(position).unwrap_or(u32::MAX);
         for (step, payload) in self.codec.probe_requests(position, self.requests.into()) {
-            if step == OPTIONAL && !self.sends_optional {
+            if step == CAS && !self.sends_cas {
                 continue;
             }
             let returned = match self.request(cluster, step, key.clone(), payload)? {
@@ -450,7 +405,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
 
     /// Whether the last request was a compare-and-set that found another value, or none.
     fn got_mismatch(&self) -> bool {
-        self.step == OPTIONAL
+        self.step == CAS
             && matches!(
                 self.error,
                 Some(ErrorCode::PreconditionFailed | ErrorCode::KeyDoesNotExist)
@@ -465,47 +420,45 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         key: Key,
         payload: W::Payload,
     ) -> ProbeResult<Vec<Json>> {
-        let (body, context) = self.codec.encode(&ClientRequest {
-            id: self.requests,
-            client: CLIENT.into(),
-            identity: 0,
-            node: u32::try_from(self.target).unwrap_or(0),
-            key,
-            payload,
-        });
+        let request = self.client_request(key, payload);
+        let (body, context) = self.codec.encode(&request);
         self.requests += 1;
         self.step = step;
-        self.codec.kind(&context).clone_into(&mut self.request_type);
-        let response = cluster.request(self.target, &body, self.timeout)?;
+        let response = self.send(cluster, &body)?;
         self.error = response.as_ref().and_then(ErrorCode::of);
         let Some(response) = response else {
-            return Ok(Err("got no response".to_owned()));
+            return Ok(Err(Problem::silence()));
         };
         Ok(match self.codec.decode(&context, &response) {
-            Ok(reply) => {
-                W::Codec::probe_result(reply).ok_or_else(|| describe_refusal(step, &response))
-            }
-            Err(why) => Err(format!("got an invalid response: {why}")),
+            Ok(reply) => W::Codec::probe_result(reply).ok_or_else(|| self.problem_of(&response)),
+            Err(why) => Err(Problem::Failed(format!("got an invalid response: {why}"))),
         })
+    }
+
+    /// Classifies the valid response to the last request, which has not succeeded.
+    fn problem_of(&self, response: &Map<String, Json>) -> Problem {
+        let step = self.step;
+        let is_error = response.get("type").is_some_and(|kind| kind == "error");
+        if self.got_mismatch() || step == CAS && !is_error {
+            Problem::Failed(format!("{step} found another value"))
+        } else if is_error {
+            Problem::of_error(step, self.error)
+        } else {
+            Problem::Refused(format!("{step} refused"))
+        }
     }
 }
 
 /// Fails unless a read returned exactly the written value.
-fn check_returned<W: Workload>(returned: &[Json], value: &Json) -> Result<(), String> {
-    match returned {
-        [one] if same::<W>(one, value) => Ok(()),
-        [] | [Json::Null] => Err(LOST.to_owned()),
-        [one] => Err(format!(
-            "returned {} as {}",
-            display::value(value),
-            display::value(one)
-        )),
-        several => Err(format!(
-            "returned {} as {} siblings",
-            display::value(value),
-            several.len()
-        )),
-    }
+fn check_returned<W: Workload>(returned: &[Json], value: &Json) -> Result<(), Problem> {
+    let other = match returned {
+        [one] if same::<W>(one, value) => return Ok(()),
+        [] | [Json::Null] => return Err(Problem::Lost),
+        [one] => display::value(one).to_string(),
+        several => format!("{} siblings", several.len()),
+    };
+    let value = display::value(value);
+    Err(Problem::Failed(format!("returned {value} as {other}")))
 }
 
 /// Compares values as texts, so that 1 differs from 1.0, and 0.0 from -0.0. For workloads that compare
@@ -519,12 +472,4 @@ fn same<W: Workload>(one: &Json, other: &Json) -> bool {
         value.to_string()
     });
     one == other
-}
-
-fn describe_refusal(step: &str, body: &Map<String, Json>) -> String {
-    let code = body.get("code").filter(|code| code.is_number());
-    match code {
-        Some(code) => format!("{step}: error {code}"),
-        None => format!("{step} refused"),
-    }
 }

@@ -70,6 +70,7 @@ kinds! {
     Nulls, Values, "nulls";
     Booleans, Values, "booleans";
     Integers, Values, "integers";
+    NegativeIntegers, Values, "negative-integers";
     BigIntegers, Values, "big-integers";
     Fractions, Values, "fractions";
     WholeFloats, Values, "whole-floats";
@@ -133,6 +134,7 @@ impl DataKind {
             | Self::LongKeys
             | Self::LongTexts
             | Self::Booleans
+            | Self::NegativeIntegers
             | Self::BigIntegers
             | Self::Fractions
             | Self::WholeFloats => 2,
@@ -145,6 +147,33 @@ impl DataKind {
             Self::ReservedKeys => RESERVED.len(),
             Self::NumberTexts => NUMBERS.len(),
         }
+    }
+
+    /// Its shapes, without those that are a kind of their own: negative integers among the integers.
+    pub fn samples(self) -> Vec<Json> {
+        let shapes = (0..self.shapes()).filter_map(|at| self.member(at));
+        shapes
+            .filter(|shape| self != Self::Integers || !is_negative(shape))
+            .collect()
+    }
+
+    /// The plainest value of its type, which kinds of one type share. `None` for a kind of keys.
+    pub fn plainest_value(self) -> Option<Json> {
+        Some(match self {
+            _ if self.table() == Table::Keys => return None,
+            Self::Nulls => Json::Null,
+            Self::Booleans => json!(true),
+            Self::Integers => json!(2),
+            // -1 often stands for a missing value.
+            Self::NegativeIntegers => json!(-3),
+            // A double holds the next one exactly.
+            Self::BigIntegers => self.member(0)?,
+            Self::Fractions => json!(1.5),
+            Self::WholeFloats => json!(1.0),
+            Self::Arrays => json!([1]),
+            Self::Objects => json!({"a": 1}),
+            _ => json!("v1"),
+        })
     }
 
     /// The member at a position, or `None` if the kind has no more. All members differ.
@@ -170,6 +199,7 @@ impl DataKind {
             Self::Booleans if at < 2 => (at == 0).into(),
             Self::Integers if at.is_multiple_of(2) => number.into(),
             Self::Integers => json!(-i64::from(u32::try_from(at).ok()?)),
+            Self::NegativeIntegers => Self::Integers.member(at.checked_mul(2)? + 1)?,
             // Neighbouring integers that a double cannot distinguish.
             Self::BigIntegers => json!((1_u64 << 53) + 1 + number),
             Self::Fractions => json!(f64::from(u32::try_from(at).ok()?) + 0.5),
@@ -197,6 +227,10 @@ impl DataKind {
             | Self::Booleans => return None,
         })
     }
+}
+
+fn is_negative(value: &Json) -> bool {
+    value.as_i64().is_some_and(i64::is_negative)
 }
 
 /// An entry of the list. Beyond its end, a number after the text `before`, alternately without and with
@@ -265,9 +299,12 @@ impl DataKinds {
     /// Every kind.
     pub const ALL: Self = Self((1 << DataKind::ALL.len()) - 1);
 
-    /// Adds a kind.
+    /// Adds a kind. Integers include the negative ones.
     pub const fn insert(&mut self, kind: DataKind) {
         self.0 |= 1 << kind as u32;
+        if matches!(kind, DataKind::Integers) {
+            self.insert(DataKind::NegativeIntegers);
+        }
     }
 
     /// Whether the set contains a kind.
@@ -286,12 +323,18 @@ impl DataKinds {
         self.0 & CAS_BIT != 0
     }
 
-    /// The kinds of a table that are not in the set.
+    /// The kinds of a table that are not in the set. Negative integers are drawn among the integers.
     pub(super) fn others_of(self, table: Table) -> Vec<DataKind> {
-        let others = DataKind::ALL.into_iter();
+        let mut others = DataKind::ALL.to_vec();
+        others.retain(|kind| {
+            kind.table() == table && !self.contains(*kind) && *kind != DataKind::NegativeIntegers
+        });
         others
-            .filter(|kind| kind.table() == table && !self.contains(*kind))
-            .collect()
+    }
+
+    /// Whether a member of one of these other kinds may be sent.
+    pub(super) fn permits(self, member: &Json) -> bool {
+        !self.contains(DataKind::NegativeIntegers) || !is_negative(member)
     }
 }
 
@@ -302,9 +345,11 @@ impl fmt::Display for DataKinds {
         let mut names = if kinds == Self::ALL {
             vec!["all"]
         } else {
+            let is_implied =
+                |kind| kind == DataKind::NegativeIntegers && self.contains(DataKind::Integers);
             let kinds = DataKind::ALL
                 .into_iter()
-                .filter(|kind| self.contains(*kind));
+                .filter(|kind| self.contains(*kind) && !is_implied(*kind));
             kinds.map(DataKind::name).collect()
         };
         names.extend(self.has_cas().then_some(CAS));
@@ -384,6 +429,7 @@ pub(super) fn draw(plan: &mut Plan, left_out: DataKinds, always: bool, choices: 
             let value = &mut plan.values[at];
             if choices.percent(Purpose::Names, WILD_VALUE_PERCENT)
                 && let Some(json) = values.next(choices)
+                && left_out.permits(&json)
                 && taken.insert(json.to_string())
             {
                 *value = json;

@@ -28,6 +28,8 @@ fn sets_of_kinds_are_displayed_as_they_are_parsed() {
         "all",
         "empty-keys",
         "affixed-keys,nulls,long-texts",
+        "integers",
+        "negative-integers",
         "cas",
         "all,cas",
     ] {
@@ -80,6 +82,23 @@ fn every_kind_is_drawn_and_a_good_share_of_plans_is_plain() {
                 assert!(drawn.contains(&(is_key, member)), "{kind}: {at}");
             }
         }
+    }
+}
+
+#[test]
+fn negative_integers_are_left_out_alone_or_with_the_integers() {
+    for (names, has_zero, has_negative) in [
+        ("none", true, true),
+        ("negative-integers", true, false),
+        ("integers", false, false),
+    ] {
+        let shape = Shape {
+            left_out: names.parse().unwrap(),
+            ..Shape::of_program(Dialect::Vc, 1)
+        };
+        let values: Vec<_> = plans(&shape, 300).flat_map(|plan| plan.values).collect();
+        assert_eq!(values.contains(&json!(0)), has_zero, "{names}");
+        assert_eq!(values.iter().any(is_negative), has_negative, "{names}");
     }
 }
 
