@@ -125,7 +125,7 @@ pub(super) struct ProfileFlags {
     groups: Option<u32>,
 
     /// Kinds of unusual keys and values not to send, separated by commas. `all` sends only plain keys and values. `cas` omits
-    /// compare-and-set [default: the kinds that the program rejects in a probe; all with --network namespaces]
+    /// compare-and-set [default: what a probe finds unsupported; all with --network namespaces]
     #[arg(long, value_name = "KINDS")]
     leave_out: Option<DataKinds>,
 

@@ -9,6 +9,7 @@ use sibcheck_results::{
 };
 use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
 
+use super::vocabulary::add_vocabulary;
 use crate::{
     settings::{Fact, NamedDialect, PreparedProgram, Probes, Topic},
     subjects::program::{SelectedProgram, has_fallen_back, omitted_faults},
@@ -156,6 +157,7 @@ pub(super) fn add_figures(
             format!("{nodes}, as --claim {claim} needs replicas; use --nodes N for another number")
         }),
     };
+    add_vocabulary(checked, prepared);
     let tolerated = subject.tolerated().into_iter();
     checked.basis.profile =
         (program.has_file || program.selector.no_profile).then(|| program.selector.to_string());

@@ -19,6 +19,8 @@ mod program;
 mod repeat;
 #[cfg(feature = "command-line")]
 pub(crate) mod stores;
+#[cfg(feature = "programs")]
+mod vocabulary;
 
 use sibcheck_engine::{Progress, Shard, StopRule, next_target};
 use sibcheck_results::{

@@ -106,8 +106,13 @@ fn unproven_rows(prepared: &PreparedProgram) -> Vec<CoverageRow> {
     let has_deletes = prepared.subject.dialect().extended("delete").is_none();
     let has_joins = prepared.settings.faults.contains(&FaultName::Leave);
     for (request, is_sent) in [("delete", has_deletes), ("join", has_joins)] {
-        if is_sent && let Some(Support::Failed(problem)) = prepared.details.extensions.get(request) {
-            add(&format!("request {request}"), problem, flag_for_extensions(prepared));
+        if is_sent && let Some(Support::Failed(problem)) = prepared.details.extensions.get(request)
+        {
+            add(
+                &format!("request {request}"),
+                problem,
+                flag_for_extensions(prepared),
+            );
         }
     }
     rows
@@ -169,7 +174,9 @@ fn note_on_values(plan: &Plan, prepared: &PreparedProgram) -> Option<String> {
     });
     let (name, how) = *failures(vocabulary, is_in_plan, has_cas).first()?;
     let flag = flag_for_failures(prepared);
-    Some(format!("{name} failed in a probe, too ({how}); {DECLINE}: {flag}"))
+    Some(format!(
+        "{name} failed in a probe, too ({how}); {DECLINE}: {flag}"
+    ))
 }
 
 /// A note for a plan with deletes that nobody has requested.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, rc::Rc};
 
 use sibcheck_campaign::schedule::{SMALL_RUN, ScheduleRequest};
 use sibcheck_driver::{
-    driver::{ProbeDeaths, Program, Vocabulary},
+    driver::{ProbeDeaths, Program, Support, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
@@ -34,6 +34,8 @@ pub(crate) struct Draft {
     pub(super) shape: Shape,
     pub(super) topics: BTreeMap<Topic, Fact>,
     pub(crate) vocabulary: Vocabulary,
+    /// What the program does with `delete` and `join`, if these were probed.
+    pub(crate) extensions: BTreeMap<&'static str, Support>,
     /// Whether the program never becomes idle, and so runs in real time.
     pub(super) is_restless: bool,
     /// Whether its period is only there to slow down clients that contend.

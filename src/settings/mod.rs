@@ -28,6 +28,7 @@ pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;
 pub(crate) use rules::{RESTARTS, Rule};
 pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
+pub(crate) use validation::has_free_values;
 
 use sibcheck_campaign::Breach;
 

@@ -321,7 +321,14 @@ impl Profile {
             file.max_txn_length = file
                 .max_txn_length
                 .filter(|_| dialect.transactions().is_some());
-            if let Some(own) = self.by_dialect.get(dialect.name()) {
+            // A probe may have extended the dialect that the file names.
+            let base = dialect.base();
+            let is_listed = self.dialects.iter().any(|named| named.dialect == *base);
+            let mut own = self.by_dialect.get(dialect.name());
+            if own.is_none() && !is_listed {
+                own = self.by_dialect.get(base.name());
+            }
+            if let Some(own) = own {
                 file = own.or(&file);
             }
         }

@@ -20,7 +20,7 @@ pub(super) fn has_membership(dialect: &Dialect) -> bool {
 }
 
 /// Whether unusual keys and values are sent in a dialect.
-pub(super) fn has_free_values(dialect: &Dialect) -> bool {
+pub(crate) fn has_free_values(dialect: &Dialect) -> bool {
     with_schema!(dialect.schema(), W, schema => schema.sends_anything())
 }
 

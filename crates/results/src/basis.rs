@@ -29,6 +29,12 @@ pub struct Basis {
     /// The rows of what the plans do not have.
     #[serde(default)]
     pub excluded: Vec<CoverageRow>,
+    /// The rows of the requests and of the kinds of keys and values that the runs of a program have not tested.
+    #[serde(default)]
+    pub vocabulary: Vec<CoverageRow>,
+    /// The rows of those that always fail, but in a way that the protocol permits. With any, the result is not valid.
+    #[serde(default)]
+    pub unproven: Vec<CoverageRow>,
     /// The rows of the program's dialects that have no result.
     #[serde(default)]
     pub other_dialects: Vec<CoverageRow>,

@@ -89,7 +89,7 @@ impl RowState {
 /// One thing that a verdict covers or leaves out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CoverageRow {
-    /// `replication`, a kind of fault, `recovery`, a pattern for logs, `dialect NAME` or `kept case PATH`.
+    /// `replication`, a kind of fault, `recovery`, a kind of keys or values, `request TYPE`, a pattern for logs, `dialect NAME` or `kept case PATH`.
     pub name: String,
     /// `passed`, `failed`, `does-not-apply`, `not-requested` or `not-tested`.
     pub state: RowState,
@@ -111,6 +111,8 @@ impl SubjectResult {
             .filter(is_possible)
             .map(|aspect| self.row_of(aspect));
         aspects
+            .chain(self.basis.vocabulary.iter().cloned())
+            .chain(self.basis.unproven.iter().cloned())
             .chain(self.log_rows())
             .chain(self.dialect_rows())
             .chain(kept.iter().map(row_of_case))

@@ -126,6 +126,7 @@ impl SubjectResult {
     }
 
     /// A sentence on each row that was declared and not tested: the recovery, the internal faults, and the patterns for logs.
+    /// The same for the requests and values that always fail.
     fn untested_declarations(&self) -> Vec<String> {
         let recovery = self
             .basis
@@ -137,6 +138,7 @@ impl SubjectResult {
             .iter()
             .map(|fault| self.row_of(Aspect::Fault(*fault)));
         let rows = recovery.into_iter().chain(extra).chain(self.log_rows());
+        let rows = rows.chain(self.basis.unproven.iter().cloned());
         rows.filter(|row| self.proof.is_none() && row.state == RowState::NotTested)
             .map(|row| format!("{}: {}", Outside(row.name), row.detail))
             .collect()

@@ -119,7 +119,7 @@ fn a_program_that_dies_at_its_start_is_reported_once_and_first() {
         let output = run_in("start", command);
         assert_eq!(output.code, Some(4), "{output:?}");
         assert_eq!(output.stdout.matches("ModuleNotFoundError").count(), 1);
-        assert!(!output.stdout.contains("unsupported"), "{output:?}");
+        assert!(!output.stdout.contains("-texts"), "{output:?}");
     }
 }
 

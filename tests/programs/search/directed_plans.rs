@@ -32,8 +32,10 @@ fn an_acknowledged_value_may_not_be_lost() {
     }
     run_once("check", "storage.py LosesZero", TINY).expect(1, &["write of 0"]);
     run_once("fuzz", "storage.py LosesFalse", TINY).expect(1, &["write of false"]);
-    run_once("check", "storage.py RefusesEmptyText", TINY).expect(0, &["unsupported: empty-texts"]);
-    run_once("check", "storage.py LosesAllArrays", TINY).expect(0, &["unsupported: arrays"]);
+    run_once("check", "storage.py RefusesEmptyText", TINY)
+        .expect(0, &["does not apply request cas, empty-texts"]);
+    run_once("check", "storage.py LosesAllArrays", TINY)
+        .expect(0, &["does not apply request cas, arrays"]);
 }
 
 #[test]

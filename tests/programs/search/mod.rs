@@ -4,6 +4,7 @@ mod all_subjects;
 mod black_box;
 mod directed_plans;
 mod first_runs;
+mod optional_requests;
 mod races;
 mod rust_api;
 mod schedule;

@@ -51,7 +51,8 @@ fn a_request_that_is_treated_like_a_made_up_one_does_not_apply() {
         ("IgnoresUnknown", "got no response"),
         ("DiesOnUnknown", "crashed the node"),
     ] {
-        let row = format!("request delete, request join, request cas: {how}, like a made-up request");
+        let row =
+            format!("request delete, request join, request cas: {how}, like a made-up request");
         check(classes, "--nodes 1 --verbose").expect(0, &[&row]);
     }
     // Its effect shows that the request is handled.
@@ -69,8 +70,14 @@ fn one_intact_value_demands_its_type_and_no_other() {
     check("Doubles Cas", options).expect(0, &["does not apply big-integers: returned"]);
     check("Naturals Cas", options).expect(
         0,
-        &["negative-integers, big-integers", "the probe had lost 5 clusters"],
+        &[
+            "negative-integers, big-integers",
+            "the probe had lost 5 clusters",
+        ],
     );
-    check("CutsTexts Cas", &format!("{options} --leave-out long-texts"))
-        .expect(0, &["not requested long-texts: named by --leave-out"]);
+    check(
+        "CutsTexts Cas",
+        &format!("{options} --leave-out long-texts"),
+    )
+    .expect(0, &["not requested long-texts: named by --leave-out"]);
 }

@@ -169,7 +169,6 @@ fn what_a_program_does_not_take_is_reported_and_not_drawn() {
     for (flag, kind, how) in [
         ("--refuse-empty", "empty-keys", "write: error 12"),
         ("--drop-nulls", "nulls", "was not returned"),
-        ("--die-on-long", "long-texts", "crashed the node"),
         ("--hang-on-paths", "path-keys", "got no response"),
     ] {
         let arguments = [
@@ -189,16 +188,29 @@ fn what_a_program_does_not_take_is_reported_and_not_drawn() {
         &["--seed", "1", "--runs", "3", "--verbose"],
     );
     let text = unwrapped(&output);
-    let expected = "fractions (returned 0.5 as 0), whole floats (returned 0.0 as 0)";
-    assert!(text.contains(expected), "{text}");
-    let output = check_picky_store(
-        "values",
-        "--normalise-values",
-        &["--seed", "1", "--runs", "3", "--verbose"],
-    );
-    let text = unwrapped(&output);
-    let expected = "unicode texts (returned \"cafe\\u0301\" as \"café\")";
-    assert!(text.contains(expected), "{text}");
+    for expected in [
+        "fractions: returned 1.5 as 1",
+        "whole-floats: returned 1.0 as 1",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn a_store_that_takes_texts_must_take_all_of_them() {
+    if !have("python3") {
+        return;
+    }
+    let brief = ["--seed", "1", "--runs", "1", "--shrink-for", "0s"];
+    for (flag, code, words) in [
+        ("--die-on-long", 4, "--leave-out long-texts"),
+        ("--normalise-values", 1, "--leave-out unicode-texts"),
+    ] {
+        let output = check_picky_store(&format!("texts{flag}"), flag, &brief);
+        let text = unwrapped(&output);
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        assert!(text.contains(words), "{text}");
+    }
 }
 
 #[test]

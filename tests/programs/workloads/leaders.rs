@@ -144,12 +144,12 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
             &folder,
             &[&check[..], &["--runs", "4", "--ops", "60", "--verbose"]].concat(),
         );
-        assert_eq!(output.code, Some(0), "{output:?}");
-        assert!(
-            output.stdout.contains("unsupported the request cas ("),
-            "{output:?}"
-        );
-        assert!(output.stdout.contains("--leave-out cas"), "{output:?}");
+        // It does not die on other unknown requests.
+        let (code, words) = match name {
+            "dies" => (4, "request cas failed in a probe"),
+            _ => (0, "request cas: error 10"),
+        };
+        output.expect(code, &[words, "--leave-out cas"]);
     }
 }
 

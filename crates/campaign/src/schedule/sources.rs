@@ -82,10 +82,10 @@ pub(crate) const SOURCES: &[PlanSource] = &[
     },
     PlanSource {
         name: "unusual values", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
-        effect: "Each value gets its own key, which shows a lost `0` or `false`.",
+        effect: "Each value gets its own key, which shows a lost `0` or `false`. Each optional request is sent.",
         needs: "values that `--leave-out` does not exclude",
         applies: |_| true,
-        plans: |input| input.directed(directed::unusual_values),
+        plans: unusual_values,
     },
     PlanSource {
         name: "new keys", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 70,
@@ -226,6 +226,13 @@ fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
     input
         .subject
         .next_aimed_plans(input.bounds, of_errors.as_ref(), budget)
+}
+
+fn unusual_values(input: &SourceInput<'_>) -> Vec<Plan> {
+    [directed::unusual_values, directed::membership_change]
+        .into_iter()
+        .flat_map(|plan| input.directed(plan))
+        .collect()
 }
 
 fn isolated_reads(input: &SourceInput<'_>) -> Vec<Plan> {

@@ -63,8 +63,8 @@ pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
 pub use probe_deaths::ProbeDeaths;
 pub use probes::{
-    DetectionError, Followers, Inconclusive, Prober, Survey, Uncheckable, UnknownRequest,
-    UnsupportedKind, Vocabulary,
+    DetectionError, Followers, Inconclusive, Prober, Problem, Support, Survey, Uncheckable,
+    UnknownRequest, UnsupportedKind, Vocabulary,
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};

@@ -22,12 +22,11 @@ use sibcheck_campaign::FaultLevel;
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::Work;
 use sibcheck_results::{
-    ProgramFigures, Proof, Report, SubjectResult, ToleratedDeviation, UnknownRequest,
-    UnsupportedKind, caveats::warnings,
+    ProgramFigures, Proof, Report, SubjectResult, ToleratedDeviation, caveats::warnings,
 };
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{DataKind, Shape, Time},
+    plans::{Shape, Time},
 };
 
 use super::{
@@ -282,21 +281,6 @@ fn write_program(
     for text in program.tolerated.iter().map(describe_deviation) {
         writeln!(out, "{}", row("tolerated", &text, width))?;
     }
-    if let Some(UnknownRequest { request, how }) = &program.unknown_request {
-        let text = format!(
-            "the request {} ({how}); checked without it",
-            Outside(request)
-        );
-        writeln!(out, "{}", row("unsupported", &text, width))?;
-    }
-    // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
-    // worth reporting.
-    let fails_on_everything = program.not_taken.len() == DataKind::ALL.len() && result.failed();
-    if !fails_on_everything {
-        for (label, kinds) in kinds_left_out(program) {
-            writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
-        }
-    }
     if !verbose {
         return Ok(());
     }
@@ -438,38 +422,6 @@ fn first_failed_level(levels: &[FaultLevel], faultless: bool) -> Option<String> 
         (below, false) if below.is_empty() => format!("first failed with {name}"),
         (below, false) => format!("first failed with {name}; passed the levels {below}"),
     })
-}
-
-/// The kinds that the program rejected, and those that the probe did not reach, each with a label.
-pub(super) fn kinds_left_out(
-    program: &ProgramFigures,
-) -> impl Iterator<Item = (&'static str, Vec<UnsupportedKind>)> {
-    let (tried, untried): (Vec<_>, Vec<_>) = program
-        .not_taken
-        .iter()
-        .cloned()
-        .partition(UnsupportedKind::was_tried);
-    [("unsupported", tried), ("unknown", untried)]
-        .into_iter()
-        .filter(|(_, kinds)| !kinds.is_empty())
-}
-
-/// Each kind with the program's reaction. Kinds with the same reaction are listed together.
-fn kinds_not_taken(not_taken: &[UnsupportedKind]) -> String {
-    let mut reactions: Vec<(String, &str)> = Vec::new();
-    for UnsupportedKind { kind, how } in not_taken {
-        match reactions.last_mut() {
-            Some((kinds, same)) if *same == how => {
-                // Writing to a string cannot fail.
-                let _ = write!(kinds, ", {kind}");
-            }
-            _ => reactions.push((kind.to_string(), how)),
-        }
-    }
-    let reactions = reactions
-        .iter()
-        .map(|(kinds, how)| format!("{kinds} ({how})"));
-    reactions.collect::<Vec<_>>().join(", ")
 }
 
 /// The result of a level. Runs that held, inconclusive ones, and those in which the level's faults affected

@@ -50,6 +50,24 @@ pub(super) fn write_logs(out: &mut String, result: &SubjectResult, width: usize)
     write_line(out, "logs", &text, width)
 }
 
+/// Names the parts of its dialect that a program does not support. `--verbose` has the observations.
+pub(super) fn write_unsupported(
+    out: &mut String,
+    result: &SubjectResult,
+    width: usize,
+) -> fmt::Result {
+    let Some(program) = &result.program else {
+        return Ok(());
+    };
+    let kinds = program.not_taken.iter().filter(|each| !each.is_untested);
+    let cas = program.unknown_request.iter().map(|_| "request cas");
+    let names: Vec<_> = cas.chain(kinds.map(|each| each.kind.name())).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    write_line(out, "does not apply", &names.join(", "), width)
+}
+
 /// Writes the faults that a passed check could have had. `--verbose` also lists what does not apply.
 pub(super) fn write_not_requested(
     out: &mut String,
@@ -57,7 +75,9 @@ pub(super) fn write_not_requested(
     width: usize,
 ) -> fmt::Result {
     let rows = result.covers(&[]);
-    let is_not_requested = |row: &&CoverageRow| row.state == RowState::NotRequested;
+    let is_not_requested = |row: &&CoverageRow| {
+        row.state == RowState::NotRequested && !result.basis.vocabulary.contains(row)
+    };
     let names: Vec<_> = rows
         .iter()
         .filter(is_not_requested)

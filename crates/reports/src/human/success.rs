@@ -10,8 +10,8 @@ use sibcheck_results::{
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{
-    check::{kinds_left_out, notes_on_time, write_headline},
-    covers::{write_logs, write_not_requested, write_rows},
+    check::{notes_on_time, write_headline},
+    covers::{write_logs, write_not_requested, write_rows, write_unsupported},
     figures::{write_efficiency, write_saved_first},
     text::{count, row, thousands},
 };
@@ -80,6 +80,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
             writeln!(text, "{}", row("nodes", because, width))?;
         }
         write_logs(&mut text, result, width)?;
+        write_unsupported(&mut text, result, width)?;
         write_rows(&mut text, &result.omissions(), width)?;
         if report.subjects.len() == 1 {
             write_not_requested(&mut text, result, width)?;
@@ -123,16 +124,6 @@ fn faults(result: &SubjectResult) -> String {
 /// What limited the check of a program, and what it did wrong without failing.
 fn program_warnings(program: &ProgramFigures) -> Vec<String> {
     let mut warnings = notes_on_time(program);
-    warnings.extend(
-        program
-            .unknown_request
-            .iter()
-            .map(|unknown| format!("unsupported request: {}", Outside(&unknown.request))),
-    );
-    for (label, kinds) in kinds_left_out(program) {
-        let kinds: Vec<&str> = kinds.iter().map(|each| each.kind.name()).collect();
-        warnings.push(format!("{label}: {}", kinds.join(", ")));
-    }
     warnings.extend(program.tolerated.iter().map(|tolerated| {
         format!(
             "tolerated {} {}",

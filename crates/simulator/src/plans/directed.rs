@@ -13,7 +13,7 @@ use super::{
 use crate::simulation::Outage;
 use crate::{
     choices::narrow,
-    simulation::{Fault, FaultName, Latency, LeaderFault, Link, Nanos},
+    simulation::{Fault, FaultKind, FaultName, Latency, LeaderFault, Link, Nanos},
     workloads::{
         Act, Dialect, Schema as _, WorkloadName, collections, registers, siblings, with_schema,
     },
@@ -272,8 +272,8 @@ fn use_nodes_in_turn(plan: &mut Plan, first: u32) {
     }
 }
 
-/// A plan that writes each unusual value to a key of its own, so that the final reads show which are lost. `None` if the
-/// bounds allow no such value.
+/// A plan that writes each unusual value to a key of its own, so that the final reads show which are lost. It has all that a
+/// probe sends to registers, too. `None` if the bounds allow no such value.
 pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     let dialect = shape.program.as_ref()?;
     let is_free = with_schema!(dialect.schema(), W, schema => schema.sends_anything());
@@ -294,28 +294,33 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     });
     let values: Vec<_> = kinds
         .flat_map(|kind| (0..kind.shapes()).filter_map(move |at| kind.member(at)))
+        .filter(|value| shape.left_out.permits(value))
         .collect();
     if !is_free || values.is_empty() {
         return None;
     }
     let mut plan = plain_plan(shape, seed, 1);
     let count = narrow(values.len() as u64);
-    if has_keys {
-        plan.keys = (0..values.len()).map(|at| plan.plain_key(at)).collect();
-    }
     plan.values = values;
+    let mut acts: Vec<_> = (0..count).map(|value| vec![write(value)]).collect();
+    if shape.workload() == WorkloadName::Registers {
+        add_optional_requests(&mut acts, &mut plan, shape.left_out);
+    }
+    if has_keys {
+        plan.keys = (0..acts.len()).map(|at| plan.plain_key(at)).collect();
+    }
     let writes_at = |node| {
-        let step = |value| PlanStep {
-            think_ns: if value == 0 {
-                start_time(shape)
-            } else {
-                Nanos::ZERO
-            },
-            node,
-            key: if has_keys { value } else { 0 },
-            act: write(value),
-        };
-        (0..count).map(step).collect()
+        let mut think_ns = start_time(shape);
+        let mut steps = Vec::new();
+        for (key, acts) in (0..).zip(&acts) {
+            steps.extend(acts.iter().map(|&act| PlanStep {
+                think_ns: std::mem::take(&mut think_ns),
+                node,
+                key: if has_keys { key } else { 0 },
+                act,
+            }));
+        }
+        steps
     };
     // Followers may refuse writes.
     let has_followers = shape.has_leader() && shape.workload() == WorkloadName::Registers;
@@ -328,6 +333,55 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
         // A refused request is retried after half the timeout, and heartbeats make that wait expensive.
         plan.timeout_ns = recovery;
     }
+    Some(plan)
+}
+
+/// Adds to the write of each key a compare-and-set of its value. A further key gets a plain value, a compare-and-set that does
+/// not match, one that does, and a delete. Only the requests that the dialect and the bounds allow remain.
+fn add_optional_requests(acts: &mut Vec<Vec<Act>>, plan: &mut Plan, left_out: DataKinds) {
+    let cas = |value| {
+        let from = registers::Expectation::Value(value);
+        Act::from(registers::Act::Cas { from, value })
+    };
+    let dialect = plan.program.as_ref();
+    let has = |act| dialect.is_some_and(|dialect| dialect.lacks(act).is_none());
+    let has_cas = has(cas(0)) && !left_out.has_cas();
+    let has_delete = has(registers::Act::Delete.into());
+    if !has_cas && !has_delete {
+        return;
+    }
+    let value = plan.add_plain_value();
+    let mut plain = vec![registers::Act::Write { value }.into()];
+    if has_cas {
+        for (value, acts) in (0..).zip(acts.iter_mut()) {
+            acts.push(cas(value));
+        }
+        plain.extend([cas(plan.add_plain_value()), cas(value)]);
+    }
+    if has_delete {
+        plain.push(registers::Act::Delete.into());
+    }
+    acts.push(plain);
+}
+
+/// A short plan in which one node leaves and joins again. `None` unless the bounds have that fault.
+pub fn membership_change(shape: &Shape, seed: u64) -> Option<Plan> {
+    if !shape.faults.contains(&FaultName::Leave) || shape.nodes < 2 {
+        return None;
+    }
+    let mut plan = plain_plan(shape, seed, shape.operations.min(OPERATIONS_AROUND_IDLE));
+    let begin_ns = start_time(shape) + MAX_HEALTHY_LATENCY;
+    let length = shape.recovery.or(shape.period);
+    plan.faults.push(Fault {
+        what: FaultKind::Leave {
+            node: narrow(seed % u64::from(plan.nodes)),
+        },
+        begin_ns,
+        end_ns: begin_ns + length.unwrap_or(MAX_HEALTHY_LATENCY),
+    });
+    // The run lasts until the node has been asked to join.
+    let last = plan.clients.first_mut()?.last_mut()?;
+    last.think_ns = begin_ns + length.unwrap_or(MAX_HEALTHY_LATENCY);
     Some(plan)
 }
 

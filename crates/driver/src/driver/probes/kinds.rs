@@ -176,7 +176,8 @@ impl<W: Workload> KindProbe<'_, '_, W> {
             Support::Handled | Support::Unknown => {}
         }
         // The kinds go on with the last of its clusters, if that is left.
-        let lost = (self.prober.started - started).saturating_sub(self.prober.cluster.is_some().into());
+        let lost =
+            (self.prober.started - started).saturating_sub(self.prober.cluster.is_some().into());
         self.max_started += lost;
     }
 

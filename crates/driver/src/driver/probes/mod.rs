@@ -12,12 +12,13 @@ mod error;
 mod extensions;
 mod followers;
 mod guess;
-mod membership;
+mod kinds;
 mod network;
 pub(super) mod node;
 mod quorums;
 mod reaction;
 mod refusals;
+mod requests;
 mod survey;
 mod tasks;
 mod vocabulary;
@@ -25,8 +26,10 @@ mod vocabulary;
 pub use detect::{DetectionError, Uncheckable};
 pub use error::Inconclusive;
 pub use followers::Followers;
+pub use kinds::{UnknownRequest, UnsupportedKind, Vocabulary};
+pub use requests::Support;
 pub use survey::Survey;
-pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
+pub use vocabulary::Problem;
 
 use std::{collections::BTreeSet, fs, time::Duration};
 

@@ -143,7 +143,8 @@ impl Observation {
             self.outcomes.push(outcome);
             self.text += &Json::Object(response).to_string();
             if is_error && !outcome.is_mismatch(request) {
-                self.failure.get_or_insert(Problem::of_error("response", code));
+                self.failure
+                    .get_or_insert(Problem::of_error("response", code));
             }
             if outcome.decides(request).is_some() {
                 break;
@@ -162,7 +163,9 @@ impl Observation {
 
     /// The answer if a made-up request is treated in the same way.
     fn into_like_made_up(self) -> Support {
-        let how = self.failure.map_or_else(|| "got a response".to_owned(), |how| how.to_string());
+        let how = self
+            .failure
+            .map_or_else(|| "got a response".to_owned(), |how| how.to_string());
         Support::Unsupported(format!("{how}, like a made-up request"))
     }
 }
@@ -251,7 +254,8 @@ impl Prober {
                 }
             }
             // A log may have its words from earlier requests or from a timer, and an election may swallow a request.
-            let is_in_doubt = differs_only_in_words || matches!(own.failure, Some(Problem::Indefinite(_)));
+            let is_in_doubt =
+                differs_only_in_words || matches!(own.failure, Some(Problem::Indefinite(_)));
             if is_repeated || !is_in_doubt {
                 return Some(own.failure.map_or(Support::Handled, Support::Failed));
             }

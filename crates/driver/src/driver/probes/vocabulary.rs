@@ -152,7 +152,11 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     }
 
     /// The bodies that probe an optional request on a numbered key, which has the first value.
-    pub(super) fn bodies(&mut self, request: OptionalRequest, key: usize) -> Vec<Map<String, Json>> {
+    pub(super) fn bodies(
+        &mut self,
+        request: OptionalRequest,
+        key: usize,
+    ) -> Vec<Map<String, Json>> {
         let members = self.schema.members();
         let mut encode = |step, position| {
             let payload = self.payload(step, position)?;
@@ -194,8 +198,14 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         let Some(payload) = self.payload("read", 0) else {
             return Ok(None);
         };
-        let read = self.request(cluster, "read", W::plain_key(FIRST_FRESH_KEY + key), payload)?;
-        let is_plain = |returned: Vec<Json>| check_returned::<W>(&returned, &self.values[0]).is_ok();
+        let read = self.request(
+            cluster,
+            "read",
+            W::plain_key(FIRST_FRESH_KEY + key),
+            payload,
+        )?;
+        let is_plain =
+            |returned: Vec<Json>| check_returned::<W>(&returned, &self.values[0]).is_ok();
         Ok(read.ok().map(is_plain))
     }
 
@@ -218,7 +228,11 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     }
 
     /// Tries one node after the other until one accepts a plain value.
-    pub(super) fn find_target(&mut self, cluster: &mut ProbeCluster, interval: Duration) -> ProbeResult<()> {
+    pub(super) fn find_target(
+        &mut self,
+        cluster: &mut ProbeCluster,
+        interval: Duration,
+    ) -> ProbeResult<()> {
         let nodes = cluster.names().len();
         // Nodes that need consensus may still have to elect a leader.
         let rounds = if W::AGREES_FIRST { ROUNDS } else { 1 };
@@ -260,7 +274,8 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             let mut result = self.round_trip(cluster, key.clone(), position)?;
             // It may have been refused for another reason, such as an election.
             let is_indefinite = key.is_none() && matches!(result, Err(Problem::Indefinite(_)));
-            if (is_indefinite || result.is_err() && W::AGREES_FIRST) && self.round_trip_fresh_key(cluster, 0)?.is_ok()
+            if (is_indefinite || result.is_err() && W::AGREES_FIRST)
+                && self.round_trip_fresh_key(cluster, 0)?.is_ok()
             {
                 result = self.round_trip(cluster, key, position)?;
             }
