@@ -17,6 +17,23 @@ pub fn is_start(line: &str) -> bool {
         || line.starts_with("panic: ")
 }
 
+/// Whether a line reports that an error has ended a thread or a task. A bare traceback of Python does not, since programs also
+/// log the errors that they handle.
+pub fn is_in_thread(line: &str) -> bool {
+    const REPORTS: [&str; 6] = [
+        // Python's threads and asyncio
+        "Exception in thread ",
+        "Exception ignored in thread ",
+        "Task exception was never retrieved",
+        "Exception in callback ",
+        // Ruby and Perl
+        " terminated with exception ",
+        " terminated abnormally: ",
+    ];
+    is_start(line) && !line.starts_with(PYTHON_START)
+        || REPORTS.iter().any(|report| line.contains(report))
+}
+
 /// Whether a line names a frame of a language's own runtime or library.
 fn is_frame_of_runtime(line: &str) -> bool {
     let frame = line.trim_start();
@@ -94,6 +111,19 @@ later"#;
         let mut lines = log.lines().map(str::to_owned);
         let first = lines.find(|line| is_start(line)).unwrap();
         summary(&first, lines)
+    }
+
+    #[test]
+    fn a_logged_traceback_is_no_death_of_a_thread() {
+        assert!(!PYTHON.lines().any(is_in_thread));
+        for line in [
+            "Exception in thread Thread-1 (gossip):",
+            "ERROR:asyncio:Task exception was never retrieved",
+            "thread '<unnamed>' panicked at src/main.rs:7:5:",
+            "#<Thread:0x01 node.rb:9 run> terminated with exception (report_on_exception is true):",
+        ] {
+            assert!(is_in_thread(line), "{line}");
+        }
     }
 
     #[test]

@@ -25,7 +25,7 @@ pub(super) struct ProfileFlags {
     /// The number of nodes.
     ///
     /// A program gets 3 by default, or 5 for broadcast and unique-ids. It gets 1 for echo, and for registers and siblings if
-    /// three nodes contact neither each other nor a service. Such a program gets 3 if --faults names a network fault (`all` does
+    /// three nodes send messages only to clients, and no thread dies. Such a program gets 3 if --faults names a network fault (`all` does
     /// not count), if --claim is weaker than linearizable, or with --network namespaces. Siblings get 1 with --claim
     /// linearizable.
     ///

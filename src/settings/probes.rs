@@ -447,7 +447,7 @@ impl Probes {
                     && declared.claim != Some(ClaimOrLevel::Claim(Claim::Linearizable)));
         let may_rename = declared.node_names.is_none()
             && self.policy.inference > Inference::Nothing
-            && (dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv);
+            && (may_grow || dialect.is_of_maelstrom());
         if may_rename && dialect.is_maelstrom_workload() {
             program.names = NodeNames::from_zero();
         }
@@ -462,7 +462,8 @@ impl Probes {
             may_grow.then(|| prober.survey())
         };
         program.names = prober.names().clone();
-        let evidence = if may_grow && survey.unwrap_or_default().cooperates() {
+        let survey = survey.unwrap_or_default();
+        let evidence = if may_grow && survey.needs_cluster() {
             *shape = program_bounds(
                 &Options {
                     nodes: Some(Shape::NODES),
@@ -470,8 +471,12 @@ impl Probes {
                 },
                 Some(dialect),
             )?;
-            let state = if has_registers { "registers" } else { "state" };
-            format!("3, as they share their {state}; use --nodes N for another number")
+            let why = match (survey.has_sent, has_registers) {
+                (false, _) => "a node or one of its threads crashed in a cluster of three",
+                (true, true) => "they share their registers",
+                (true, false) => "they share their state",
+            };
+            format!("3, as {why}; use --nodes N for another number")
         } else {
             "1, as three exchanged no message, so replication is NOT checked; to check it, add --nodes 3, \
              or --network namespaces if the nodes use their own sockets".to_owned()

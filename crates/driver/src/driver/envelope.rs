@@ -22,8 +22,7 @@ pub(super) struct MessageIds {
 impl MessageIds {
     /// Ids are sent in the dialects of Maelstrom, and in others if they are `required`.
     pub(super) fn new(dialect: &Dialect, required: bool) -> Self {
-        let sends =
-            required || dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv;
+        let sends = required || dialect.is_of_maelstrom();
         Self {
             next: sends.then_some(0),
         }

@@ -316,6 +316,11 @@ impl Dialect {
         )
     }
 
+    /// Whether it has the messages of any of Maelstrom's workloads, `lin-kv` included.
+    pub fn is_of_maelstrom(&self) -> bool {
+        self.is_maelstrom_workload() || *self.base() == Self::LinKv
+    }
+
     /// Whether clients observe state that nodes have to share. Echoes and ids need none.
     pub fn has_shared_state(&self) -> bool {
         !matches!(self.model(), Some(Model::Echo | Model::UniqueIds))

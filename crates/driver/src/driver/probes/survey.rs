@@ -1,12 +1,15 @@
-//! Probes which node names a cluster works with, and whether its nodes cooperate.
+//! Probes which node names a cluster works with, and whether its nodes try to share their state.
+//!
+//! The attempt counts, not its success: a message to a wrong address counts, and so does a thread that dies before it sends any.
 //!
 //! Maelstrom calls nodes `n0`, `n1`, … and The Store `n1`, `n2`, …, and programs for either may depend on that.
 
-use std::time::Duration;
+use std::{fs::File, io::Read as _, time::Duration};
 
+use sibcheck_base::traceback;
 use sibcheck_simulator::{with_schema, workloads::Workload};
 
-use crate::driver::NodeNames;
+use crate::driver::{FailureKind, NodeNames};
 
 use super::{
     Prober,
@@ -18,30 +21,36 @@ use super::{
 /// How many writes and reads are made. A node may keep some keys to itself.
 const REQUESTS: usize = 8;
 
-/// The number of steps of [`IDLE_STEP`] in which nodes may start sending messages on their own.
+/// The number of steps of [`IDLE_STEP`] in which nodes may start sending messages on their own, on a simulated clock.
 const IDLE_STEPS: u32 = 20;
 
-/// A step of simulated time.
+/// The same in real time.
+const REAL_TIME_IDLE_STEPS: u32 = 2;
+
+/// A step of the cluster's clock.
 const IDLE_STEP: Duration = Duration::from_millis(500);
+
+/// How much of a node's log is searched for exceptions.
+const MAX_LOG_BYTES: u64 = 16 << 20;
 
 /// The observations from writes and reads at all nodes.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Survey {
-    /// Whether no node failed or wrote to a node that does not exist.
+    /// Whether the nodes started, and none crashed or wrote to a name such as `n0` that no node has.
     clean: bool,
     /// Whether all requests succeeded; where nodes need consensus, whether any did.
     available: bool,
-    /// Whether nodes sent messages to each other.
-    sends_to_peers: bool,
-    /// Whether nodes called a service.
-    uses_services: bool,
+    /// Whether a node sent a message to anything but a client.
+    pub has_sent: bool,
+    /// Whether a node failed after its start, or one of its threads had an uncaught exception.
+    has_crashed: bool,
 }
 
 impl Survey {
-    /// Whether the nodes share state through messages that pass through the harness.
-    pub const fn cooperates(self) -> bool {
-        self.sends_to_peers || self.uses_services
+    /// Whether the nodes try to share state through the harness, or may have crashed in the attempt.
+    pub const fn needs_cluster(self) -> bool {
+        self.has_sent || self.has_crashed
     }
 }
 
@@ -75,12 +84,37 @@ impl Prober {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             let interval = self.retry_interval();
-            self.once(|cluster| survey(&mut client, cluster, interval))
+            self.with_cluster(|cluster| survey(&mut client, cluster, interval))
         });
-        // A node may have died on the message of a peer.
-        found.unwrap_or(Survey {
-            sends_to_peers: !self.peer_types.is_empty(),
+        self.end();
+        let has_crashed = match &found {
+            Ok(_) => self.has_logged(traceback::is_in_thread),
+            Err(ProbeError::Failed(failure)) => failure.kind() != FailureKind::BusyMachine,
+            // A program may refuse to start in a cluster.
+            Err(_) => self.has_logged(traceback::is_start),
+        };
+        self.remove_files();
+        let found = found.unwrap_or(Survey {
+            has_sent: !self.peer_types.is_empty(),
             ..Survey::default()
+        });
+        Survey {
+            clean: found.clean && !has_crashed,
+            has_crashed,
+            ..found
+        }
+    }
+
+    /// Whether a node of the last cluster has logged such a line.
+    fn has_logged(&self, is_wanted: fn(&str) -> bool) -> bool {
+        let folder = self.program.folder.join(self.started.to_string());
+        (0..self.nodes).any(|node| {
+            let path = folder.join(format!("{}.stderr", self.program.names.of(node)));
+            let mut log = Vec::new();
+            // A log that cannot be read is no evidence.
+            let _ =
+                File::open(path).and_then(|file| file.take(MAX_LOG_BYTES).read_to_end(&mut log));
+            String::from_utf8_lossy(&log).lines().any(is_wanted)
         })
     }
 }
@@ -108,21 +142,27 @@ fn survey<W: Workload>(
             cluster.run_for(interval)?;
         }
     }
-    for _ in 0..if cluster.is_simulated() {
+    let has_sent =
+        |cluster: &ProbeCluster| !cluster.peer_types.is_empty() || cluster.uses_services();
+    let steps = if cluster.is_simulated() {
         IDLE_STEPS
     } else {
-        0
-    } {
-        let has_sent = cluster.leader().is_some() || cluster.uses_services();
+        REAL_TIME_IDLE_STEPS
+    };
+    for _ in 0..steps {
+        let is_last = has_sent(cluster);
+        if is_last && !cluster.is_simulated() {
+            break;
+        }
         cluster.run_for(IDLE_STEP)?;
-        if has_sent {
+        if is_last {
             break;
         }
     }
     Ok(Survey {
         clean: !cluster.misaddressed(),
         available: succeeded >= if W::AGREES_FIRST { 1 } else { REQUESTS },
-        sends_to_peers: cluster.leader().is_some(),
-        uses_services: cluster.uses_services(),
+        has_sent: has_sent(cluster),
+        has_crashed: false,
     })
 }

@@ -96,7 +96,7 @@ pub(in crate::driver) struct ProbeCluster {
     pending_acks: usize,
     /// Whether a node wrote to a name such as `n0` that no node has.
     misaddressed: bool,
-    /// The types of the messages that nodes have sent to each other.
+    /// The types of the messages that nodes have sent to each other, or to unknown addresses.
     pub(super) peer_types: BTreeSet<String>,
     /// Whether a node has responded to the last greeting, and not with an error.
     pub(super) has_accepted_greeting: bool,
@@ -509,13 +509,12 @@ impl ProbeCluster {
     }
 
     fn route(&mut self, node: usize, mut message: Map<String, Json>) -> Result<(), ProbeError> {
-        let to = message
-            .get("dest")
-            .and_then(Json::as_str)
-            .unwrap_or_default();
+        let to = message.get("dest").and_then(Json::as_str);
+        let to = to.unwrap_or_default();
+        let body = message.get("body").unwrap_or(&Json::Null);
+        let kind = body["type"].as_str().unwrap_or_default().to_owned();
         if let Some(peer) = self.names.iter().position(|name| name.as_str() == to) {
-            let kind = message.get("body").and_then(|body| body["type"].as_str());
-            self.peer_types.extend(kind.map(str::to_owned));
+            self.peer_types.insert(kind);
             self.send_json(Some(node), peer, &Json::Object(message));
             return Ok(());
         }
@@ -531,6 +530,7 @@ impl ProbeCluster {
         self.misaddressed |= to
             .strip_prefix('n')
             .is_some_and(|number| number.parse::<u32>().is_ok());
+        let is_lost = to.is_empty() && body.is_object() && body["in_reply_to"].is_null();
         let initiator = to == INITIATOR;
         let client = to == CLIENT || to.is_empty();
         let mut body = match message.remove("body") {
@@ -538,6 +538,9 @@ impl ProbeCluster {
             // A response without an envelope.
             _ => message,
         };
+        if !initiator && !client || is_lost && self.members[node].initialised {
+            self.peer_types.insert(kind);
+        }
         if !self.members[node].initialised {
             if initiator && body.get("type").is_some_and(|kind| kind == "error") {
                 let refusal = Json::Object(body).to_string();
