@@ -174,6 +174,12 @@ pub(super) fn add_figures(
                    to work, respond with error 10, or give --dialect";
         checked.basis.warnings.push(why.to_owned());
     }
+    let has_served = checked.tally.writes.ok > 0 && checked.tally.reads.ok > 0;
+    if details.is_dialect_guessed && (checked.failed() || !has_served) {
+        let why = "this dialect is a guess, since the program handles only some of its requests; if the program has requests of \
+                   its own, describe them in a dialect file (docs/reference/dialect-files.md), and give --dialect FILE";
+        checked.basis.warnings.push(why.to_owned());
+    }
     if declared.has_namespaces() && state.coverage().has_no_peer_traffic() {
         let why = "no packet went from one node to another; if they look for their peers on localhost, give --localhost-ports";
         checked.basis.warnings.push(why.to_owned());

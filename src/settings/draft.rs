@@ -44,6 +44,8 @@ pub(crate) struct Draft {
     pub(crate) clock_refused: Option<String>,
     /// Whether the dialect was detected only by a handler that does not work.
     pub(crate) seems_broken: bool,
+    /// Whether its dialect was detected although no read in it returned a written value.
+    pub(crate) is_dialect_guessed: bool,
 }
 
 /// A program that is ready to be checked in one dialect.

@@ -281,6 +281,7 @@ impl Probes {
             is_paced: false,
             clock_refused: None,
             seems_broken: self.prober.seems_broken(dialect),
+            is_dialect_guessed: self.prober.guessed.as_ref() == Some(dialect),
         };
         draft.declared.configure(&mut draft.program);
         self.prober.speak(dialect.clone());

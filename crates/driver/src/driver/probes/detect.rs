@@ -241,6 +241,7 @@ impl Prober {
         if !may_rename || !may_do_better {
             return first;
         }
+        let guessed = self.guessed.take();
         // The folder of the first attempt is named in its failure.
         let folder = self.program.folder.with_extension("n0");
         let folder = std::mem::replace(&mut self.program.folder, folder);
@@ -256,6 +257,7 @@ impl Prober {
             return second;
         }
         self.set_cluster(names, nodes);
+        self.guessed = guessed;
         first
     }
 
@@ -363,6 +365,7 @@ impl Prober {
         } else {
             None
         };
+        self.guessed = None;
         if confirmed.iter().any(Dialect::has_shared_state) {
             return Ok(confirmed);
         }
@@ -379,12 +382,15 @@ impl Prober {
         } else {
             None
         };
+        // A right result is better evidence than a wrong one, whatever came after it.
         let unconfirmed = if accepts_anything {
-            None
+            well_formed
         } else {
-            plausible.into_iter().next().or(unavailable).or(uncoded)
+            let right = plausible.into_iter().next();
+            right.or(well_formed).or(unavailable).or(uncoded)
         };
-        confirmed.extend(well_formed.or(unconfirmed));
+        self.guessed.clone_from(&unconfirmed);
+        confirmed.extend(unconfirmed);
         if !confirmed.is_empty() {
             return Ok(confirmed);
         }

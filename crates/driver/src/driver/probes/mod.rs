@@ -76,6 +76,8 @@ pub struct Prober {
     peer_types: BTreeSet<String>,
     /// The detected dialects whose probes have failed, beside working ones.
     broken: Vec<Dialect>,
+    /// The dialect that was detected only for want of a better one: no read in it returned a written value.
+    pub guessed: Option<Dialect>,
     /// The other dialects whose types of requests the program handles, and in whose probes a request got no response.
     pub hung: Vec<Dialect>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
@@ -111,6 +113,7 @@ impl Prober {
             misaddressed: false,
             peer_types: BTreeSet::new(),
             broken: Vec::new(),
+            guessed: None,
             hung: Vec::new(),
             needs_ids: false,
             cluster: None,
