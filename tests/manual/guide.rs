@@ -12,7 +12,7 @@ use std::{
     process::{Command, Output},
 };
 
-use sibcheck_driver::driver::Deviation;
+use sibcheck_driver::driver::{Deviation, Treatment};
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::support::{empty_folder, root};
@@ -51,12 +51,17 @@ fn every_fault_stands_in_the_guide_and_in_the_help() {
 #[test]
 fn the_table_of_what_is_tolerated_is_the_codes() {
     let mut table =
-        "| what a program does | what to do | under `--strict` |\n| --- | --- | --- |\n".to_owned();
+        "| what a program does | what to do | `--strict` | `sibcheck test` |\n| --- | --- | --- | --- |\n".to_owned();
     for deviation in Deviation::ALL {
         let strict = if deviation.fails_when_strict() {
             "fails"
         } else {
             "counted"
+        };
+        let in_test = match deviation.in_maelstrom() {
+            Treatment::Counted => "counted",
+            Treatment::Lost => "lost",
+            Treatment::Fails => "fails",
         };
         table += &[
             "| ",
@@ -65,6 +70,8 @@ fn the_table_of_what_is_tolerated_is_the_codes() {
             &deviation.remedy().replace('|', "\\|"),
             " | ",
             strict,
+            " | ",
+            in_test,
             " |\n",
         ]
         .concat();

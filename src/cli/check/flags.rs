@@ -84,7 +84,7 @@ pub(in crate::cli) struct Arguments {
     balanced: bool,
 
     /// Schedule runs as Maelstrom does, with --ops spread over this time: clients stay at their nodes, partitions
-    /// come and go, and final reads follow after 10s
+    /// come and go, and final reads follow after 10s. In its dialects, messages have to follow its protocol
     #[arg(long, group = "program", value_name = "TIME", value_parser = values::span, conflicts_with_all = ["rate", "groups", "bursts"])]
     steady_for: Option<Nanos>,
 

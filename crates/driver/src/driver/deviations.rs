@@ -63,10 +63,10 @@ deviations! {
         "write a message and its line feed under one lock";
     /// A message spanned several lines.
     SplitLines: "one message over several lines",
-        "write JSON without line feeds in it, no pretty printing";
+        "write JSON without pretty printing";
     /// A message had no line feed at its end.
     NoLineEnd: "messages without a line feed behind them",
-        "end every message with a line feed, the last one too";
+        "end every message with a line feed";
     /// A response had no envelope, or no receiver.
     NoEnvelope: "answers without an envelope or without a dest",
         "wrap each answer: {\"src\":…,\"dest\":…,\"body\":{…}}";
@@ -75,19 +75,19 @@ deviations! {
         "copy the msg_id of the request into in_reply_to";
     /// An id was a string, or a number with a fraction.
     LooseId: "ids that are not whole numbers",
-        "write in_reply_to as the number that msg_id was";
+        "write in_reply_to and msg_id as integers";
     /// A response's type was missing or empty.
     NoType: "answers without a type",
         "name the type of each answer, such as vc_read_ok";
     /// A response had null in place of a list or a map.
     NullForEmpty: "null for an empty list or map",
-        "write [] and {}: Go and Java programs do so after initialising the field";
+        "initialise the field, and write [] or {}";
     /// An error's code was missing or not a number.
     LooseErrorCode: "errors without a numeric code",
         "give one of the protocol's codes; without one the outcome counts as unknown";
-    /// A response had a field that Maelstrom's schema does not allow. This is checked only with `--strict`.
+    /// A response had a field that Maelstrom's schema does not allow. Only `--strict` and Maelstrom tests look for that.
     ExtraField: "answers with fields of their own",
-        "leave out what the protocol does not name: Maelstrom refuses such answers";
+        "leave out what the protocol does not name";
     /// A message named another sender than the node that wrote it.
     ForeignSender: "messages whose src is not the node that wrote them",
         "put the node_id of init into src, and see --node-names if a name is built in";
@@ -106,7 +106,7 @@ deviations! {
         "answer init before anything else is sent";
     /// A node kept running after its input had been closed, and had to be killed.
     StaysAlive: "nodes that did not end with their input",
-        "exit when stdin closes; otherwise the node is killed after a timeout";
+        "exit when stdin closes";
     /// A node answered a request to join or to leave with an error.
     RefusedMembership: "nodes that refused to join or to leave",
         "accept the requests under [members] in the dialect file, and keep them pending until they can be applied";
@@ -116,10 +116,49 @@ deviations! {
          select and reads with a buffered reader sees a line only when the next one comes";
 }
 
+/// What becomes of a message that has a deviation. The deviation is counted in any case.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Treatment {
+    /// The message is delivered.
+    Counted,
+    /// The message is dropped.
+    Lost,
+    /// The node has failed.
+    Fails,
+}
+
 impl Deviation {
-    /// Whether `--strict` turns it into a failure, as Maelstrom does. Maelstrom kills nodes at the end, lets them send
-    /// messages while they start, and accepts errors without a code. A store may also leave a request unanswered, for
-    /// instance when it cannot reach its peers.
+    /// What Maelstrom does with it, by the files in `src/maelstrom/` of its commit `cb7f072`.
+    pub const fn in_maelstrom(self) -> Treatment {
+        match self {
+            // `process.clj` needs an envelope on each line, and `net.clj` a sender and a receiver that exist. After an error,
+            // nothing more is read from the node. `client.clj` throws if a response does not match its schema.
+            Self::SplitLines
+            | Self::NoEnvelope
+            | Self::ForeignSender
+            | Self::NoReceiver
+            | Self::NoType
+            | Self::ExtraField => Treatment::Fails,
+            // `process.clj` parses only the first value of a whole line. `client.clj` skips every message whose `in_reply_to`
+            // is not the integer that it waits for.
+            Self::MergedLines | Self::NoLineEnd | Self::NoReplyTo | Self::LooseId => {
+                Treatment::Lost
+            }
+            // So further responses do no harm. Null matches the schema of a list, an unknown code is an indefinite error, a
+            // timeout is an indefinite result, and nodes are killed at the end.
+            Self::Unsolicited
+            | Self::Repeated
+            | Self::NullForEmpty
+            | Self::LooseErrorCode
+            | Self::Silence
+            | Self::StaysAlive
+            | Self::EarlyTalk
+            | Self::RefusedMembership => Treatment::Counted,
+        }
+    }
+
+    /// Whether `--strict` turns it into a failure. The protocol lets nodes outlive their input, send messages while they start,
+    /// and omit an error's code. A store may also leave a request unanswered, for instance when it cannot reach its peers.
     pub const fn fails_when_strict(self) -> bool {
         !matches!(
             self,

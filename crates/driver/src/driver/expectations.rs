@@ -33,6 +33,7 @@ const fn needs_convergence(invariant: Invariant) -> bool {
 
 /// The expectations of one run.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Expectations {
     /// The number of unanswered requests after which a program counts as unresponsive; `None` with faults, which can
     /// silence a correct program.
@@ -42,6 +43,8 @@ pub(super) struct Expectations {
     pub(super) timely_responses: bool,
     /// Whether responses should have only the fields of Maelstrom's schema, in which keys are numbers.
     pub(super) no_extra_fields: bool,
+    /// Whether deviations from the protocol have the effects that they have in Maelstrom. The machine of the run decides.
+    pub(super) as_maelstrom: bool,
     /// Whether the plan is known for a violation that shows without waiting for the nodes to converge.
     pub(super) fails_before_convergence: bool,
 }
@@ -58,6 +61,7 @@ impl Expectations {
             timely_responses: plan.faults.is_empty()
                 && plan.network.node_latency.longest().times(HOPS_PER_RESPONSE) < plan.timeout_ns,
             fails_before_convergence: plan.violated.is_some_and(|name| !needs_convergence(name.0)),
+            as_maelstrom: false,
             no_extra_fields: plan.keys.iter().all(|key| is_number(key.as_str())),
         }
     }

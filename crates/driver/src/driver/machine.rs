@@ -24,6 +24,7 @@ impl<W: Workload> External<'_, W> {
     /// Makes the nodes of a plan start on this machine. In a probe, no call takes time and no write is torn.
     pub(crate) fn use_machine(&mut self, machine: &Machine, plan: &Plan, is_probe: bool) {
         self.spawn_options = spawn_options(machine);
+        self.expectations.as_maelstrom = machine.as_maelstrom;
         if !is_probe {
             self.spawn_options.work_times = work_times(machine, plan);
             self.spawn_options.tears_writes = true;

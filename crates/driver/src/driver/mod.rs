@@ -49,6 +49,7 @@ mod startup;
 mod state_files;
 mod status;
 mod storm;
+mod strictness;
 mod time_mode;
 mod timers;
 mod transport;
@@ -58,7 +59,7 @@ mod wire;
 mod working_files;
 
 pub use conversation::converse;
-pub use deviations::{Deviation, ProtocolObservations};
+pub use deviations::{Deviation, ProtocolObservations, Treatment};
 pub(crate) use file_operations::FileOperations;
 pub use names::{BadNames, NodeNames};
 pub use probe_deaths::ProbeDeaths;

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
     nodes::Output,
     protocol::ErrorCode,
     simulation::Address,
-    workloads::{AnySchema, Codec as _, Dialect, Schema as _, Workload},
+    workloads::{Schema as _, Workload},
 };
 
 use super::failures;
@@ -28,7 +28,7 @@ use super::{
 const MAX_TYPES: usize = 100;
 
 /// The body of a message.
-type Body = Map<String, Json>;
+pub(super) type Body = Map<String, Json>;
 
 impl<W: Workload> External<'_, W> {
     /// Routes a node's output. If the node is dead (`ended`), an incomplete last line is ignored, since the death is
@@ -91,19 +91,28 @@ impl<W: Workload> External<'_, W> {
     fn route(&mut self, node: u32, line: &StdoutLine, out: &mut Vec<Output<Packet>>) {
         let mut frame = match self.members[node as usize].framer.push(line) {
             Ok(Some(frame)) => frame,
+            Ok(None) if self.expectations.as_maelstrom && line.bytes.trim_ascii().is_empty() => {
+                let blank = MalformedText {
+                    number: line.number,
+                    text: String::new(),
+                    why: "it is blank, which Maelstrom rejects".to_owned(),
+                };
+                return self.fail_malformed(node, &blank);
+            }
             Ok(None) => return,
             Err(malformed) => return self.fail_malformed(node, &malformed),
         };
-        let objects = std::mem::take(&mut frame.objects);
+        let mut objects = std::mem::take(&mut frame.objects);
         let is_whole_line = objects.len() == 1 && !frame.split;
-        for (deviation, found) in [
+        let framing = [
             (Deviation::NoLineEnd, !line.ended),
             (Deviation::SplitLines, frame.split),
-            (Deviation::MergedLines, objects.len() > 1),
-        ] {
-            if found {
-                self.record_deviation(node, deviation, &frame);
-            }
+        ];
+        if !self.tolerates(node, &framing, &frame) {
+            return;
+        }
+        if !self.tolerates(node, &[(Deviation::MergedLines, objects.len() > 1)], &frame) {
+            objects.truncate(1);
         }
         for object in objects {
             self.route_message(node, object, is_whole_line, &frame, out);
@@ -172,7 +181,7 @@ impl<W: Workload> External<'_, W> {
             Some(_) => return self.fail_misaddressed(node, frame),
         };
         let peer = self.names.iter().position(|name| name.as_str() == to);
-        self.check_sender(node, object.get("src"), peer.is_some(), frame);
+        self.check_envelope(node, &object, peer.is_some(), frame);
         if let Some(peer) = peer {
             self.count_sent(&object);
             if !self.members[node as usize].initialised {
@@ -201,10 +210,10 @@ impl<W: Workload> External<'_, W> {
             let greeted = self.members[node as usize].initialised
                 && body.get("type") != Some(&"init_ok".into())
                 && self.schema.greeting(&self.names, self.topology).is_some();
-            if greeted {
-                self.members[node as usize].greeting_pending = false;
-            } else {
+            if !greeted {
                 self.handle_init_response(node, &body, frame);
+            } else if !self.expectations.as_maelstrom || self.check_response(node, &body, frame) {
+                self.members[node as usize].greeting_pending = false;
             }
         } else if to == OPERATOR {
             if !self.take_action_response(node, &body) && body.get("type") == Some(&"error".into())
@@ -257,21 +266,10 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Checks a message's sender: it must be the node itself. A node may also forward the request of a client to a
-    /// peer, and respond to such a request in the name of the node that first received it.
-    fn check_sender(&mut self, node: u32, src: Option<&Json>, to_peer: bool, frame: &Frame) {
-        let is_valid = src.and_then(Json::as_str).is_some_and(|src| {
-            self.names[node as usize] == src
-                || to_peer && self.clients.contains_key(src)
-                || !to_peer && self.names.iter().any(|name| name.as_str() == src)
-        });
-        if !is_valid {
-            self.record_deviation(node, Deviation::ForeignSender, frame);
-        }
-    }
-
     fn handle_init_response(&mut self, node: u32, body: &Body, frame: &Frame) {
-        self.check_types(node, body, frame);
+        if !self.check_response(node, body, frame) {
+            return;
+        }
         if body.get("type") == Some(&"error".into()) {
             if self.excuse_by_disk_fault(node) {
                 return;
@@ -300,17 +298,20 @@ impl<W: Workload> External<'_, W> {
         out: &mut Vec<Output<Packet>>,
     ) {
         body.values_mut().for_each(big_integers::restore_floats);
-        self.check_types(node, &body, frame);
+        if !self.check_response(node, &body, frame) {
+            return;
+        }
         let reply_to = parse::id(&body, "in_reply_to");
         let request = if let Some(msg_id) = reply_to {
             match self.request_of(client, msg_id) {
                 Some(request) => request,
                 None => match self.in_flight_requests(&body).first().copied() {
-                    Some(request) => {
+                    // A client of Maelstrom skips the responses to other requests.
+                    Some(request) if !self.expectations.as_maelstrom => {
                         let to = self.client_name(client);
                         return self.fail_wrong_client(node, &to, request, frame);
                     }
-                    None => return self.record_deviation(node, Deviation::Unsolicited, frame),
+                    _ => return self.record_deviation(node, Deviation::Unsolicited, frame),
                 },
             }
         } else {
@@ -384,74 +385,6 @@ impl<W: Workload> External<'_, W> {
         request.is_some_and(|request| !self.requests[&request].answered)
     }
 
-    /// Records tolerable deviations in the field types of a response.
-    fn check_types(&mut self, node: u32, body: &Body, frame: &Frame) {
-        let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
-        let value_field = self.codec.value_field().unwrap_or("value").to_owned();
-        let siblings = match self.program.dialect.schema() {
-            AnySchema::Siblings(schema) => Some(schema),
-            _ => None,
-        };
-        let is_null_list = |body: &Body| {
-            let may_be_null = [
-                value_field.as_str(),
-                "value",
-                "text",
-                "msg_id",
-                "in_reply_to",
-                "code",
-                "key",
-                "type",
-            ];
-            body.iter().any(|(name, value)| {
-                value.is_null()
-                    && !may_be_null.contains(&name.as_str())
-                    && siblings.is_none_or(|schema| schema.forbids_null(name))
-            })
-        };
-        let null_inside = siblings.is_some_and(|schema| schema.has_null_clock(body));
-        let loose_id = match body.get("in_reply_to") {
-            Some(Json::Number(number)) => !number.is_u64(),
-            Some(Json::String(_)) => true,
-            _ => false,
-        };
-        // A dialect file may specify null as the response for an absent value.
-        let dialect = &self.program.dialect;
-        let allows_null = !dialect.is_built_in() && dialect.model().is_some();
-        let loose_code = kind == "error" && ErrorCode::of(body).is_none();
-        for (deviation, found) in [
-            (Deviation::NoType, kind.is_empty()),
-            (Deviation::LooseId, loose_id),
-            (Deviation::LooseErrorCode, loose_code),
-            (
-                Deviation::ExtraField,
-                self.program.strict && self.has_extra_field(kind, body),
-            ),
-            (
-                Deviation::NullForEmpty,
-                kind != "error" && !allows_null && is_null_list(body) || null_inside,
-            ),
-        ] {
-            if found {
-                self.record_deviation(node, deviation, frame);
-            }
-        }
-    }
-
-    /// Whether a successful response in Maelstrom's `lin-kv` has a field that its schema does not name. Extra fields
-    /// are allowed for keys of a kind that Maelstrom does not use.
-    fn has_extra_field(&self, kind: &str, body: &Body) -> bool {
-        let read = format!("{}_ok", self.schema.read_type());
-        let known = |name: &String| {
-            ["type", "msg_id", "in_reply_to"].contains(&name.as_str())
-                || kind == read && self.codec.value_field() == Some(name.as_str())
-        };
-        *self.program.dialect.base() == Dialect::LinKv
-            && self.expectations.no_extra_fields
-            && !["error", "init_ok"].contains(&kind)
-            && !body.keys().all(known)
-    }
-
     /// Records the first error that a client gets. An absent key does not count as an error.
     fn record_error(&mut self, body: &Body) {
         let is_error = body.get("type") == Some(&"error".into());
@@ -461,25 +394,6 @@ impl<W: Workload> External<'_, W> {
         {
             let error = Json::Object(body.clone()).to_string();
             self.first_error = Some(deviations::excerpt(&error));
-        }
-    }
-
-    fn record_deviation(&mut self, node: u32, deviation: Deviation, frame: &Frame) {
-        let name = &self.names[node as usize];
-        self.tolerated.record(deviation, || {
-            let text = deviations::excerpt(&frame.text);
-            format!("{name} line {}: {text}", frame.number)
-        });
-        if self.program.strict && deviation.fails_when_strict() {
-            let what = format!("would be tolerated without --strict: {}", deviation.name());
-            let expected = self.example_envelope(node);
-            self.fail_at(
-                node,
-                (frame.number, &frame.text),
-                &what,
-                &expected,
-                deviation.remedy(),
-            );
         }
     }
 
@@ -527,13 +441,13 @@ impl<W: Workload> External<'_, W> {
         );
     }
 
-    fn example_envelope(&self, node: u32) -> String {
+    pub(super) fn example_envelope(&self, node: u32) -> String {
         let name = &self.names[node as usize];
         format!("{{\"src\":\"{name}\",\"dest\":\"…\",\"body\":{{\"type\":\"…\",…}}}}")
     }
 
     /// Records a failure that quotes a line of the node's output.
-    fn fail_at(
+    pub(super) fn fail_at(
         &mut self,
         node: u32,
         (number, text): (u64, &str),

@@ -181,6 +181,8 @@ impl ProgramUnderTest {
         (self.schedule, self.logging) = (schedule, logging);
         // A steady schedule measures latencies.
         self.machine.instant_work = schedule.steady_for.is_some();
+        self.machine.as_maelstrom =
+            schedule.steady_for.is_some() && self.program.dialect.is_of_maelstrom();
     }
 
     /// Sets whether its next runs end with the check that the nodes serve again.

@@ -34,6 +34,9 @@ pub struct Machine {
     /// Whether calls take no time, whatever the seed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub instant_work: bool,
+    /// Whether a message that breaks the protocol is rejected or lost where Maelstrom rejects or loses it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub as_maelstrom: bool,
     /// The date at which a run in virtual time begins.
     #[serde(default, with = "as_text")]
     pub date: Date,
@@ -47,6 +50,7 @@ impl Default for Machine {
         Self {
             revision: REVISION,
             instant_work: false,
+            as_maelstrom: false,
             date: Date::default(),
             env: None,
         }
