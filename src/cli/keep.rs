@@ -49,7 +49,9 @@ const MIN_FAILURES: u32 = 3;
 
 /// Keep a failure as a regression test for check, fuzz and replay
 #[derive(Debug, Args)]
-#[command(after_help = "Example: sibcheck keep sibcheck-results/program-seed-7 --name lost-gossip")]
+#[command(
+    after_help = "Exits with 3 if it replays a case, and the case does not fail.\n\nExample: sibcheck keep sibcheck-results/program-seed-7 --name lost-gossip"
+)]
 pub(super) struct Arguments {
     /// The folder of a finding or any file in it, a plan or script, or a results folder for all of its findings
     finding: PathBuf,
@@ -121,25 +123,30 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
         )));
     }
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
+    let mut exit = Exit::Holds;
     for file in &files {
-        if arguments.library.is_none() && !is_script(file) {
-            keep_plan(arguments, file, &subjects, &terminal)?;
+        let has_passed = if arguments.library.is_none() && !is_script(file) {
+            keep_plan(arguments, file, &subjects, &terminal)?
         } else if let Some(library) = library_of(file, &subjects).or(subjects
             .libraries
             .first()
             .filter(|_| subjects.libraries.len() == 1))
         {
-            keep_script(arguments, file, library, &terminal)?;
+            keep_script(arguments, file, library, &terminal)?
         } else {
             return Err(Failure::usage(
                 "this finding is about a library; add --library FILE",
             ));
-        }
+        };
         if let Some(signal) = terminal.interrupt().signal() {
             return Ok(Exit::Interrupted(signal));
         }
+        if has_passed {
+            output::note(DOES_NOT_FAIL);
+            exit = Exit::Inconclusive;
+        }
     }
-    Ok(Exit::Holds)
+    Ok(exit)
 }
 
 /// The adapter that the folder of a finding's script names, if it is found from here.
@@ -237,13 +244,13 @@ fn read_to_keep(path: &Path) -> Result<(String, Plan), Failure> {
     Ok((String::from_utf8_lossy(&text).into_owned(), plan))
 }
 
-/// Keeps a plan with its original, and says how reliably it fails.
+/// Keeps a plan with its original, and says how reliably it fails. Returns whether it was replayed and never failed.
 fn keep_plan(
     arguments: &Arguments,
     path: &Path,
     subjects: &Subjects,
     terminal: &Terminal,
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     let program = match &subjects.programs[..] {
         [] => None,
         [program] => Some(program),
@@ -292,42 +299,43 @@ fn keep_plan(
         kept.map(|kept| measure(kept, program, terminal))
             .transpose()
     }) {
-        _ if terminal.interrupt().is_raised() => Ok(()),
+        _ if terminal.interrupt().is_raised() => Ok(false),
         Ok(Some(reliability)) => report(reliability),
-        Ok(None) => Ok(()),
+        Ok(None) => Ok(false),
         Err(failure) => {
             output::note(&format!(
                 "warning: the case was not replayed: {}",
                 failure.message
             ));
-            Ok(())
+            Ok(false)
         }
     }
 }
 
-/// Prints how often a case has failed, and warns if that is seldom.
-fn report(Reliability { plan, others }: Reliability) -> Result<(), Failure> {
+/// Prints how often a case has failed, and warns if that is seldom. Returns whether it has never failed.
+fn report(Reliability { plan, others }: Reliability) -> Result<bool, Failure> {
     output::print_with_commands(&format!(
         "it fails in {} of {} replays of its plan, and in {} of {} similar plans\n",
         plan.failed, plan.runs, others.failed, others.runs
     ))?;
     if plan.failed + others.failed == 0 {
-        output::note(DOES_NOT_FAIL);
-    } else if others.failed + u32::from(plan.failed == plan.runs) < MIN_FAILURES.min(others.runs) {
+        return Ok(true);
+    }
+    if others.failed + u32::from(plan.failed == plan.runs) < MIN_FAILURES.min(others.runs) {
         output::note(
             "warning: this case seldom fails, so it may miss the bug after a change; keep the findings of other seeds, too",
         );
     }
-    Ok(())
+    Ok(false)
 }
 
-/// Keeps a script, and runs it to learn how it fails.
+/// Keeps a script, and runs it to learn how it fails. Returns whether it has run and not failed.
 fn keep_script(
     arguments: &Arguments,
     path: &Path,
     library: &SelectedLibrary,
     terminal: &Terminal,
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     let mut script = read_script(path)?;
     let source = outside::path(path);
     let target = path_in(
@@ -371,13 +379,13 @@ fn keep_script(
         Ok(Some(label)) => {
             output::print_with_commands(&format!("it fails with {}\n", Outside(label)))?;
         }
-        Ok(None) => output::note(DOES_NOT_FAIL),
+        Ok(None) => return Ok(true),
         Err(failure) => output::note(&format!(
             "warning: the case was not replayed: {}",
             failure.message
         )),
     }
-    Ok(())
+    Ok(false)
 }
 
 /// The path of a case in a folder. By default it is named after `what` it shows.

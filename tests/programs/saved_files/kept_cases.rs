@@ -63,7 +63,7 @@ fn neighbours_catch_what_escapes_a_narrow_plan() {
     run_in_mode(folder, "replay --only lost", "gossip").expect(0, &["1 as expected"]);
     run_in_mode(folder, "replay --only other", "gossip").expect(2, &["--list"]);
     run_in_mode(folder, "keep narrow.json --name fixed", "gossip")
-        .expect(0, &["warning: this case does not fail"]);
+        .expect(3, &["warning: this case does not fail"]);
 }
 
 #[test]
