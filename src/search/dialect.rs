@@ -205,6 +205,7 @@ fn kept_plans<'a>(
         cases: Vec::new(),
         subject_for: Box::new(subject_for),
         declared: (!program.has_file).then(|| declared(job, &shape)),
+        dialects: prepared.details.supported_dialects.clone(),
         flags: program.selector.to_string(),
     }
 }

@@ -83,6 +83,7 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             cases: cases_in(self.kept_folder, job)?,
             subject_for: Box::new(subject_for),
             declared: Some(declared(job, shape)),
+            dialects: Vec::new(),
             flags: String::new(),
         };
         let levels = single_level(shape.faults.clone(), shape.bursts);

@@ -10,7 +10,11 @@ use sibcheck_campaign::{
 use sibcheck_checkers::history::Status;
 use sibcheck_engine::{KeptCase, Mode, Replay};
 use sibcheck_results::exit::Failure;
-use sibcheck_simulator::plans::Shape;
+use sibcheck_simulator::{
+    plans::Shape,
+    with_schema,
+    workloads::{Dialect, Schema as _},
+};
 
 use super::SearchContext;
 use crate::{job::Job, subjects::kept::read_kept};
@@ -76,12 +80,25 @@ fn no_kept(job: &Job) -> &'static str {
     }
 }
 
-/// Whether a case that was kept for a violation in another dialect has only made a node fail, before it served any request.
-fn is_of_unsupported_dialect(kept: &KeptPlan, failure: &KeptFailure, shape: &Shape) -> bool {
+/// Whether detection cannot tell two dialects apart, as with `g-counter` and `pn-counter`.
+fn have_same_probe(one: &Dialect, other: &Dialect) -> bool {
+    let probe =
+        |dialect: &Dialect| with_schema!(dialect.base().schema(), W, schema => schema.probe());
+    probe(one) == probe(other)
+}
+
+/// Whether a case that was kept for a violation in none of the `supported` dialects has only made a node fail, before it served
+/// any request.
+fn is_of_unsupported_dialect(
+    kept: &KeptPlan,
+    failure: &KeptFailure,
+    supported: &[Dialect],
+) -> bool {
     let plan = &kept.plan;
     let observed = &failure.first.observed;
     let mut operations = observed.run.operations();
-    plan.program != shape.program
+    let is_unsupported = |own| !supported.iter().any(|other| have_same_probe(own, other));
+    plan.program.as_ref().is_some_and(is_unsupported)
         && (plan.violated.is_some() || plan.setup.violated_pattern.is_some())
         && !observed.is_violation()
         && operations.all(|operation| operation.status != Status::Ok)
@@ -96,16 +113,17 @@ pub(super) struct KeptPlans<'a, S> {
     pub(super) subject_for: SubjectFor<'a, S>,
     /// What they must not exceed. `None` if a profile says that all of them are the subject's own.
     pub(super) declared: Option<DeclaredBounds>,
+    /// The dialects that the subject speaks, if it is a program.
+    pub(super) dialects: Vec<Dialect>,
     /// The flags with which `replay` runs them, each after a space.
     pub(super) flags: String,
 }
 
 impl<S: Subject> KeptPlans<'_, S> {
-    /// Runs a case before a search within these bounds. A failure comes with the subject as its plan sets it up.
+    /// Runs a case before a search. A failure comes with the subject as its plan sets it up.
     pub(super) fn replay(
         &self,
         case: &KeptCase,
-        shape: &Shape,
         SearchContext { job, observer }: SearchContext<'_>,
     ) -> Result<Replay<(KeptFailure, S)>, Failure> {
         let kept = read_kept(case).map_err(|failure| Failure {
@@ -137,7 +155,7 @@ impl<S: Subject> KeptPlans<'_, S> {
             }
             Ok(Replay::Failed(failure))
                 if may_be_of_another_program
-                    && is_of_unsupported_dialect(&kept, &failure, shape) =>
+                    && is_of_unsupported_dialect(&kept, &failure, &self.dialects) =>
             {
                 let why = "not run, since the program does not speak its dialect";
                 Ok(Replay::Inconclusive(why.to_owned()))

@@ -318,7 +318,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             .begin_task(&format!("replaying {path}"));
         Ok(self
             .kept
-            .replay(case, &self.campaign.state().shape, self.context)?
+            .replay(case, self.context)?
             .map(|(failure, subject)| {
                 let variant = failure
                     .variant

@@ -9,7 +9,7 @@ use sibcheck_driver::{
 };
 use sibcheck_simulator::{
     plans::{DataKinds, Shape},
-    workloads::WorkloadName,
+    workloads::{Dialect, WorkloadName},
 };
 
 use super::{
@@ -44,6 +44,8 @@ pub(crate) struct Draft {
     pub(crate) clock_refused: Option<String>,
     /// Whether the dialect was detected only by a handler that does not work.
     pub(crate) seems_broken: bool,
+    /// All dialects that the program speaks. Small runs begin before these are known, and have none.
+    pub(crate) supported_dialects: Vec<Dialect>,
     /// Whether its dialect was detected although no read in it returned a written value.
     pub(crate) is_dialect_guessed: bool,
 }

@@ -281,6 +281,7 @@ impl Probes {
             is_paced: false,
             clock_refused: None,
             seems_broken: self.prober.seems_broken(dialect),
+            supported_dialects: Vec::new(),
             is_dialect_guessed: self.prober.guessed.as_ref() == Some(dialect),
         };
         draft.declared.configure(&mut draft.program);
@@ -348,6 +349,8 @@ impl Probes {
     ) -> Result<PreparedProgram, SettingsError> {
         let dialect = &named.dialect;
         let mut draft = self.draft(dialect)?;
+        let supported = self.supported_dialects.iter();
+        draft.supported_dialects = supported.map(|named| named.dialect.clone()).collect();
         draft
             .topics
             .insert(Topic::Dialects, self.dialects_fact.clone());
