@@ -82,6 +82,8 @@ pub struct Prober {
     pub hung: Vec<Dialect>,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
+    /// A death at a start that did not repeat. All later probes fail with it, so that no other attempt excuses it.
+    sporadic_death: Option<NodeFailure>,
     cluster: Option<ProbeCluster>,
     /// The CPU to which the cluster is pinned.
     cpu: Option<usize>,
@@ -116,6 +118,7 @@ impl Prober {
             guessed: None,
             hung: Vec::new(),
             needs_ids: false,
+            sporadic_death: None,
             cluster: None,
             cpu: None,
             started: 0,
@@ -248,6 +251,9 @@ impl Prober {
     }
 
     fn start(&mut self) -> Result<ProbeCluster, ProbeError> {
+        if let Some(death) = &self.sporadic_death {
+            return Err(ProbeError::NotStarted(death.clone()));
+        }
         let program = self.program.clone();
         let mut start_with = |needs_ids| {
             self.started += 1;
@@ -274,21 +280,28 @@ impl Prober {
             Err(ProbeError::NotStarted(failure)) => failure.kind() == FailureKind::Death,
             _ => false,
         };
+        let mut does_start = false;
         let start = || {
-            let started = start_with(self.needs_ids);
-            if self.needs_ids || !has_died(&started) {
-                return started;
+            let mut started = start_with(self.needs_ids);
+            does_start = started.is_ok();
+            if !self.needs_ids && has_died(&started) && start_with(true).is_ok() {
+                // The ids are the cause only if it dies without them again.
+                does_start = start_with(false).is_ok();
+                self.needs_ids = !does_start;
+                if self.needs_ids {
+                    started = start_with(true);
+                }
             }
-            let with_ids = start_with(true);
-            self.needs_ids = with_ids.is_ok();
-            with_ids.or(started)
+            started
         };
         let started = program.files.until_started(start, has_died);
         let is_dead = has_died(&started);
         let Err(ProbeError::NotStarted(mut failure)) = started else {
             return started;
         };
-        if is_dead {
+        if is_dead && does_start {
+            self.sporadic_death = Some(failure.clone());
+        } else if is_dead {
             failure = program.with_missing_files(failure);
         }
         if self.simulated {

@@ -1,7 +1,10 @@
 //! Gives nodes their own copies of the working directory, if they do not start in an empty folder.
 //!
-//! Each time a program dies at its start, its nodes get the next [`FolderStage`]. A copy that a node changes is that program's data
-//! from some earlier use. Later nodes do not get it, unless they cannot start without it.
+//! Each time a program dies at its start, its nodes get the next [`FolderStage`]. The first death is tried again with the same
+//! files: if the program then starts, it lacked no file, and the death counts.
+//!
+//! A copy that a node changes is that program's data from some earlier use. Later nodes do not get it, unless they cannot start
+//! without it.
 
 mod entries;
 
@@ -170,32 +173,43 @@ impl WorkingFiles {
         has_found
     }
 
-    /// Starts nodes with `attempt`, and again whenever that changes which files they get. Returns the last result.
+    /// Starts nodes with `attempt`, and again whenever that changes which files they get. Returns the last result, or a
+    /// death that did not repeat with the same files.
     pub(crate) fn until_started<T>(
         &self,
         mut attempt: impl FnMut() -> T,
         has_died: impl Fn(&T) -> bool,
     ) -> T {
+        let mut first_death = None;
+        let mut has_died_twice = false;
         loop {
             let tried = self.needs();
             let result = attempt();
             let mut needs = lock(&self.needs);
             if *needs != tried {
                 // The nodes had the user's data, or another thread has gone on to the next stage.
+                first_death = None;
                 continue;
             }
             if !has_died(&result) {
                 self.sufficient.get_or_init(|| needs.stage);
+                return first_death.unwrap_or(result);
+            }
+            let lacks_data = !needs.data.is_empty() && !needs.keeps_data;
+            if needs.is_final && !lacks_data {
                 return result;
             }
-            if !needs.data.is_empty() && !needs.keeps_data {
+            let next = self.stage_after(needs.stage);
+            has_died_twice |= first_death.take().is_some();
+            if !has_died_twice && (lacks_data || next.is_some()) {
+                first_death = Some(result);
+                continue;
+            }
+            if lacks_data {
                 needs.keeps_data = true;
                 continue;
             }
-            if needs.is_final {
-                return result;
-            }
-            let Some(next) = self.stage_after(needs.stage) else {
+            let Some(next) = next else {
                 // If it has never started, the copies stay: later runs then show its real error, not a missing file.
                 let fallback = needs.stage.min(FolderStage::Small);
                 needs.stage = self.sufficient.get().copied().unwrap_or(fallback);
