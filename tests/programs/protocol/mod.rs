@@ -1,5 +1,6 @@
 //! Tests of the messages between sibcheck and a node.
 
+mod as_maelstrom;
 mod conform;
 mod dialects;
 mod maelstrom_conventions;

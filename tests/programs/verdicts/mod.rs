@@ -1,5 +1,6 @@
 //! Tests that a verdict says neither more nor less than the runs show.
 
+mod attempts;
 mod conditional_findings;
 mod default_options;
 mod evidence;
