@@ -33,6 +33,7 @@ impl Object for Action {
         Invariant::NoThinAir,
         Invariant::NoLostUpdate,
         Invariant::RegularReads,
+        Invariant::MonotonicWrites,
         Invariant::ReplicaMonotonicity,
         Invariant::UniqueIds,
         Invariant::NoRepeatedElement,

@@ -687,3 +687,13 @@ fn a_final_poll_speaks_for_what_it_covers() {
         assert_ne!(outcome, Outcome::Valid, "{rest}");
     }
 }
+
+#[test]
+fn reports_count_every_invariant_of_every_model() {
+    let counted = <sibcheck_checkers::collections::Action as sibcheck_checkers::Object>::INVARIANTS;
+    for model in Model::ALL {
+        for invariant in model.invariants() {
+            assert!(counted.contains(invariant), "{model}: {invariant}");
+        }
+    }
+}
