@@ -61,9 +61,9 @@ fn every_format_is_detected_and_checked() {
         ),
         (
             "siblings-opaque.jsonl",
-            0,
+            3,
             &[
-                "VALID (claim eventual)",
+                "UNKNOWN (claim eventual)",
                 "key y was not checked",
                 "no response carries a clock",
             ],

@@ -281,6 +281,72 @@ fn a_deciding_assumption_gives_unknown_and_both_options_settle_it() {
 }
 
 #[test]
+fn a_context_without_a_response_ends_the_check_of_its_key() {
+    let history = |before: &str, context: &str, ending: &str, after: &str| {
+        edn(&format!(
+            "1 write :key 1 :value 1 > :ok; 2 write :key 1 :value 2 > :ok; \
+             2 read :key 1 > :ok :siblings {before} :context \"seen\"; \
+             2 write :key 1 :value 3 :context \"{context}\" > {ending}; \
+             3 read :key 1 :final true > :ok :siblings {after}"
+        ))
+    };
+    for (before, context, ending, after, code, words) in [
+        ("[1 2]", "seen", ":ok", "[3]", 0, "VALID"),
+        ("[1 2]", "other", ":ok", "[3]", 3, "from line 7 on"),
+        ("[1 2]", "other", ":ok", "[2 3]", 3, "from line 7 on"),
+        ("[1 2]", "other", ":fail", "[1 2]", 0, "VALID"),
+        ("[1 2]", "other", ":fail", "[2]", 1, "VIOLATED"),
+        ("[1 9]", "other", ":ok", "[3]", 1, "Garbage read"),
+        ("[1 2]", "other", ":ok", "[3 9]", 1, "Garbage read"),
+        ("[1 2]", "other", ":ok", "[3 3]", 1, "Duplicate"),
+    ] {
+        let history = history(before, context, ending, after);
+        verify("unmatched", &history, "").expect(code, &[words]);
+    }
+    let unmatched = history("[1 2]", "other", ":ok", "[3]");
+    verify("unmatched", &unmatched, "--strongest").expect(3, &["from line 7 on"]);
+}
+
+#[test]
+fn a_history_is_not_valid_if_operations_were_skipped() {
+    let register = edn("1 write :value 1 > :ok; 1 read > :ok :value 1");
+    let lines =
+        "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n0\t:invoke\t:read\tnil\n0\t:ok\t:read\t1\n";
+    let log = edn(
+        "1 send :value [[:send 1 1]] > :ok :value [[:send 1 [0 1]]]; \
+                   1 poll :value [[:poll]] > :ok :value [[:poll {1 [[0 1]]}]]",
+    );
+    let poll = edn("2 poll :value [[:poll]] > :ok :value [[:poll]]");
+    for (history, last, code, words) in [
+        (
+            &*register,
+            "{:process :nemesis :type :ok :f :read :value 7}",
+            0,
+            "VALID",
+        ),
+        (
+            &register,
+            "{:process :monitor :type :ok :f :sample :value 7}",
+            0,
+            "VALID",
+        ),
+        (
+            &register,
+            "{:process :final :type :ok :f :read :value 7}",
+            3,
+            "in line 5",
+        ),
+        (lines, ":nemesis\t:info\t:start\tnil", 0, "VALID"),
+        (lines, ":final\t:ok\t:read\t7", 3, "in line 5"),
+        (&log, "", 0, "VALID"),
+        (&log, &poll, 3, "does not record"),
+    ] {
+        let history = format!("{}\n{last}\n", history.trim_end());
+        verify("skipped", &history, "").expect(code, &[words]);
+    }
+}
+
+#[test]
 fn transactions_keep_their_marks_and_may_repeat_values() {
     let records = |transactions: &[(&str, &str)]| {
         (0..)

@@ -218,7 +218,7 @@ fn a_context_may_join_several_answers() {
 }
 
 #[test]
-fn opaque_contexts_match_and_unknown_ones_leave_their_key_out() {
+fn opaque_contexts_match_and_unknown_ones_end_their_key() {
     let import = read("siblings-opaque.jsonl");
     let AnyHistory::Siblings(history) = &import.history else {
         panic!()
@@ -226,7 +226,7 @@ fn opaque_contexts_match_and_unknown_ones_leave_their_key_out() {
     assert!(has_remark(
         &import,
         "left_out",
-        "key y was not checked: the context in line 7"
+        "key y was not checked from line 7 on"
     ));
     for kind in ["left_out", "no_nodes", "no_clocks"] {
         let mut remarks = import.remarks.iter();
@@ -235,7 +235,7 @@ fn opaque_contexts_match_and_unknown_ones_leave_their_key_out() {
             "{kind}"
         );
     }
-    assert_eq!(history.operations.len(), 4);
+    assert_eq!(history.operations.len(), 5);
     let Action::Write(write) = &history.operations[2].action else {
         panic!()
     };

@@ -346,7 +346,7 @@ pub(crate) fn interpret(
             "numbers that are equal are one value: 1.0 is 1",
         ));
     }
-    remarks.extend(Remark::skipped(paired.extras.skipped));
+    remarks.extend(Remark::skipped(&paired.extras));
     remarks.extend(paired.unused_fields(object));
     remarks.extend(paired.mapped.remark());
     remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
@@ -388,7 +388,7 @@ pub(crate) fn keep_verbatim(
     let are_pairs = options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     remarks.extend(are_pairs.then(Remark::keyed));
-    remarks.extend(Remark::skipped(extras.skipped));
+    remarks.extend(Remark::skipped(&extras));
     let source = ImportSource::new(format, remarks, operations.error.take());
     Ok(ParsedFile {
         history,

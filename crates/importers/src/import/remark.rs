@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{
     OtherRoles,
-    mapping::{columns::Column, roles::is_old_field},
+    mapping::{batch::Extras, columns::Column, roles::is_old_field},
 };
 
 /// Something that a report says about a file besides its verdict.
@@ -56,6 +56,8 @@ impl Remark {
     /// The kind of the remark that a rejected write has found a value which no operation writes.
     pub(crate) const UNWRITTEN_REJECTION: &str = "unwritten_refusal";
 
+    /// The kind of the remarks that operations of clients were not checked.
+    const LEFT_OUT: &str = "left_out";
     /// The kind of the remark that an unknown word was taken for a success.
     pub(crate) const UNKNOWN_RESULT: &str = "unknown_result";
     /// The kind of the remark that no value was written or read.
@@ -120,9 +122,27 @@ impl Remark {
         )
     }
 
-    pub(super) fn skipped(events: u64) -> Option<Self> {
+    /// The remarks on the events that do not come from clients.
+    pub(super) fn skipped(extras: &Extras) -> impl Iterator<Item = Self> {
+        let events = extras.skipped;
         let text = format!("{events} lines or events that are not a client's were skipped");
-        (events > 0).then(|| Self::note("skipped", text))
+        let operation = extras.first_skipped_operation.map(|line| {
+            Self::left_out(format!(
+                "the operation in line {line} was not checked, since its process is a keyword; give that process a number, or remove its events"
+            ))
+        });
+        let note = (events > 0).then(|| Self::note("skipped", text));
+        note.into_iter().chain(operation)
+    }
+
+    /// The remark that operations of clients were not checked, with the reason and the remedy.
+    pub(super) const fn left_out(text: String) -> Self {
+        Self::new(Self::LEFT_OUT, Self::NOT_CHECKED, text)
+    }
+
+    /// Whether operations of clients were not checked for this reason, so that the history is not known to be valid.
+    pub(crate) fn leaves_operations_out(&self) -> bool {
+        [Self::LEFT_OUT, Self::UNRECORDED_POLLS].contains(&self.kind)
     }
 
     pub(crate) fn no_values() -> Self {

@@ -39,6 +39,8 @@ pub(crate) enum Syntax {
 pub(crate) struct Extras {
     /// The number of lines and events that do not come from clients.
     pub(crate) skipped: u64,
+    /// The line of the first of them that is a successful operation all the same.
+    pub(crate) first_skipped_operation: Option<u64>,
     /// Those of them that come from the nemesis.
     pub(crate) nemesis: Vec<NemesisEvent>,
     /// The first line whose value has a set of several elements.
@@ -57,6 +59,9 @@ pub(crate) struct Extras {
 impl Extras {
     pub(crate) fn add(&mut self, other: &Self) {
         self.skipped += other.skipped;
+        self.first_skipped_operation = self
+            .first_skipped_operation
+            .or(other.first_skipped_operation);
         self.nemesis.extend_from_slice(&other.nemesis);
         self.first_set = self.first_set.or(other.first_set);
         self.tuples |= other.tuples;
@@ -66,6 +71,14 @@ impl Extras {
         }
         self.columns |= other.columns;
         other.unknown.iter().for_each(|name| self.add_unknown(name));
+    }
+
+    /// Notes a skipped event with this process, type and function, if it completes an operation of some object.
+    pub(crate) fn note_skipped_operation(&mut self, line: u64, words: [&str; 3]) {
+        let [process, kind, function] = words.map(|word| word.trim_matches(['"', ':']));
+        if process != "nemesis" && kind == "ok" && Function::named(function).is_some() {
+            self.first_skipped_operation.get_or_insert(line);
+        }
     }
 
     fn add_word(&mut self, function: Function, word: impl FnOnce() -> Name) {
@@ -137,6 +150,9 @@ impl Batch {
 
     fn push_as_named(&mut self, line: u64, fields: &mut Fields) {
         if is_nemesis(fields, self.is_edn()) {
+            let columns = [Column::Client, Column::Type, Column::Function];
+            let words = columns.map(|column| fields.get(column).map_or("", |word| word.0));
+            self.extras.note_skipped_operation(line, words);
             return self.skip(line, fields);
         }
         // The format of EDN does not say what its maps are.

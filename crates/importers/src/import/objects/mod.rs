@@ -16,3 +16,4 @@ pub(crate) mod rejections;
 pub(crate) mod replaced;
 pub(crate) mod siblings;
 pub(crate) mod transactions;
+mod unmatched;

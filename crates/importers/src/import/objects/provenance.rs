@@ -6,7 +6,7 @@
 //! In a correct store, all answers with the same context revealed the same writes, so it does not
 //! matter which one is chosen.
 //!
-//! If nothing matches, the key is skipped and reported, because a correct store could otherwise look wrong.
+//! If nothing matches, it is unknown what the write replaces, and `unmatched` keeps what can still be checked.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -112,8 +112,8 @@ pub(crate) struct ContextMatches {
     pub(crate) joined: u64,
     /// Whether a read of several siblings returned an opaque context that a write had returned.
     pub(crate) may_be_revisions: bool,
-    /// The keys with a context that matches no answers, each with the line of that context.
-    pub(crate) unmatched: BTreeMap<u32, u64>,
+    /// For each key that has one, the first write that has not failed and whose context matches no answers.
+    pub(crate) unmatched: BTreeMap<u32, OpId>,
 }
 
 /// The answers of one key up to now.
@@ -148,11 +148,7 @@ pub(crate) fn resolve(
     for (_, completes, op) in events {
         let operation = &mut operations[op.at()];
         let of_key = answers.entry(operation.key).or_default();
-        let OperationContexts {
-            line,
-            sent,
-            response,
-        } = &carried[op.at()];
+        let OperationContexts { sent, response, .. } = &carried[op.at()];
         if completes {
             if let Some(context) = response {
                 let is_revision = match &operation.action {
@@ -186,8 +182,10 @@ pub(crate) fn resolve(
         } else if let Some(sources) = of_key.joining(client, sent) {
             matched.joined += 1;
             write.sources = sources.into();
+        } else if operation.status == Status::Fail {
+            write.context = None;
         } else {
-            matched.unmatched.entry(operation.key).or_insert(*line);
+            matched.unmatched.entry(operation.key).or_insert(op);
         }
     }
     matched

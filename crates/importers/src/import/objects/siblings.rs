@@ -5,14 +5,17 @@ use std::collections::BTreeSet;
 use sibcheck_checkers::{
     display,
     history::{
-        Action, Clock, Data, Header, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock,
+        Action, Clock, Data, Header, History, NAMELESS, Name, Operation, Read, ReportedClock,
         Sibling, Sources, Status, Tombstones, Value, Version, Write,
     },
     interned::NameTables,
     raw_json::Raw,
 };
 
-use super::provenance::{self, Clocks, Context, OperationContexts};
+use super::{
+    provenance::{self, Clocks, Context, OperationContexts},
+    unmatched,
+};
 use crate::import::{
     ImportSettings, Remark,
     mapping::{
@@ -278,19 +281,16 @@ pub(crate) fn interpret(
         );
         remarks.push(Remark::limit("matched", text));
     }
-    let left_out = matched.unmatched;
-    for (key, line) in &left_out {
+    for (key, write) in &matched.unmatched {
         let key = display::key(names.keys.name(*key).as_str());
-        let text = format!(
-            "key {key} was not checked: the context in line {line} matches neither an earlier response nor a join of several"
-        );
-        remarks.push(Remark::limit("left_out", text));
-    }
-    if !left_out.is_empty() {
-        leave_out(&mut operations, |key| left_out.contains_key(&key));
+        let line = carried[write.at()].line;
+        remarks.push(Remark::left_out(format!(
+            "key {key} was not checked from line {line} on, whose context matches neither an earlier response nor a join of several; record the response that had it"
+        )));
     }
     remarks.extend((!names_nodes).then(Remark::no_nodes));
     remarks.extend(gaps(&operations));
+    unmatched::truncate(&mut operations, &matched.unmatched);
     let is_delete =
         |each: &Operation| matches!(&each.action, Action::Write(write) if write.tombstone);
     let mut assumed = Tombstones::Visible;
@@ -357,22 +357,4 @@ fn leave_tombstones_out(operations: &mut [Operation]) -> bool {
         }
     }
     has_any
-}
-
-/// Removes the operations of some keys. Sources belong to the same key, so they only need new
-/// numbers.
-fn leave_out(operations: &mut Vec<Operation>, left_out: impl Fn(u32) -> bool) {
-    let mut numbers = Vec::with_capacity(operations.len());
-    let mut kept = OpId(0);
-    for operation in operations.iter() {
-        numbers.push(kept);
-        kept.0 += u32::from(!left_out(operation.key));
-    }
-    operations.retain(|operation| !left_out(operation.key));
-    for operation in operations {
-        if let Action::Write(write) = &mut operation.action {
-            let sources = write.sources.iter();
-            write.sources = sources.map(|source| numbers[source.at()]).collect();
-        }
-    }
 }

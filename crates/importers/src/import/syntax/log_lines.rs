@@ -114,6 +114,11 @@ pub(crate) fn scan(batch: &mut Batch, text: &[u8], fields: &mut Fields) {
         {
             return batch.push_error(error);
         }
+        if let Some([process, kind, function, _]) = words {
+            let words =
+                [process, kind, function].map(|word| str::from_utf8(word).unwrap_or_default());
+            batch.extras.note_skipped_operation(line, words);
+        }
         batch.extras.skipped += u64::from(!text.trim_ascii().is_empty());
         return;
     };

@@ -43,6 +43,14 @@ pub(super) fn unfit_model(reading: &Reading<'_>) -> Option<String> {
 }
 
 pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
+    let left_out = reading
+        .remarks()
+        .find(|remark| remark.leaves_operations_out());
+    if let Some(remark) = left_out
+        && !reading.is_violated()
+    {
+        return Some(remark.text.clone());
+    }
     let options = &reading.options;
     let has = |kind| reading.remark(kind).is_some();
     // A replaced value may show that a condition was false.

@@ -122,7 +122,7 @@ const QUESTIONS: [Question; 16] = [
     },
     Question {
         name: "Was anything left unchecked?",
-        trigger: "No value is ever written or read, or conditions, owners or replaced values could not be compared. Or transactions read EDN sets, which have no order.",
+        trigger: "Operations were left out, no value is written or read, or conditions, owners or replaced values could not be compared. Or transactions read unordered EDN sets.",
         options: "The report names the options.",
         test: Test::Withhold(gaps::unchecked),
     },
