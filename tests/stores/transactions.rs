@@ -197,11 +197,11 @@ fn small_files_are_checked_as_their_options_say() {
     let plume = "# a comment\nw(1,1,0,0)\nr(1,1,1,1)\n".to_owned();
     for (text, options, code, words) in [
         (&aborted, "--strongest", 0, "read-committed (G1a)"),
-        (&aborted, "--format markdown", 0, "read-committed"),
+        (&aborted, "--format markdown", 3, "read-committed"),
         (
             &aborted,
             "--format junit",
-            0,
+            3,
             r#"name="fails" value="read-committed (G1a)""#,
         ),
         (
@@ -228,6 +228,7 @@ fn small_files_are_checked_as_their_options_say() {
         (&future, "--claim causal --initial nil", 1, "G1c-process"),
         (&back, "--claim monotonic-reads", 1, "T1 → T2 (wr)"),
         (&plume, "--claim causal", 0, "VALID"),
+        (&plume, "", 0, "undecided strong-read-uncommitted"),
         (&plume, "--initial 1", 2, "leave --initial and --null out"),
     ] {
         fs::write(folder.join("h"), text).unwrap();

@@ -73,6 +73,11 @@ impl Unknown {
                     .to_owned()
             }
             Reason::Shortfall { ref what } => what.clone(),
+            Reason::UndeclaredLevel => {
+                "no isolation level is declared; to demand one, give --claim strict-serializable; to permit this \
+                 anomaly, give the weaker level that the store promises, such as --claim read-uncommitted"
+                    .to_owned()
+            }
             Reason::Assumption(ref why) => format!("the verdict depends on an assumption: {why}"),
             Reason::TooManyClients => {
                 "causality was not tested: there are too many clients for so many operations; \
@@ -110,6 +115,7 @@ impl Reason {
             Self::CutShort { .. } => "the run exceeded its event budget".to_owned(),
             Self::BusyMachine => "this machine was busy".to_owned(),
             Self::Shortfall { .. } => "a fault was not injected, or evidence was lost".to_owned(),
+            Self::UndeclaredLevel => "an undeclared isolation level is violated".to_owned(),
             Self::Assumption(_) => "the verdict depends on an assumption".to_owned(),
             Self::TooManyClients => "there are too many clients to test causality".to_owned(),
         }

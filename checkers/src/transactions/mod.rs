@@ -51,6 +51,7 @@ mod repeats;
 mod search;
 mod stages;
 mod store_tasks;
+mod undeclared;
 pub(crate) mod version_4;
 mod witness;
 

@@ -330,7 +330,8 @@ fn next(reason: &Reason) -> Option<Reason> {
         Reason::BusyMachine => Reason::Shortfall {
             what: "a log was lost".to_owned(),
         },
-        Reason::Shortfall { .. } => Reason::Assumption("give --keyed".to_owned()),
+        Reason::Shortfall { .. } => Reason::UndeclaredLevel,
+        Reason::UndeclaredLevel => Reason::Assumption("give --keyed".to_owned()),
         Reason::Assumption(_) => return None,
     })
 }

@@ -12,7 +12,7 @@ use crate::{
 };
 use sibcheck_checkers::{
     AnyCheckedHistory, CheckedHistory, History, Invariant, Object, Outcome, Promise, Verdict,
-    by_claim::ByClaim, checked_history::ViolationRef, explanation::Moment,
+    by_claim::ByClaim, checked_history::ViolationRef, explanation::Moment, verdict::Reason,
 };
 use sibcheck_simulator::protocol::{Difference, LineComparison};
 use std::sync::Arc;
@@ -153,7 +153,7 @@ fn property(name: &str, value: &impl ToString) -> Property {
 
 /// Properties for the isolation levels that hold and fail, if none was claimed.
 fn levels(levels: Option<Levels>) -> impl Iterator<Item = Property> {
-    let rows = levels.into_iter().flat_map(|levels| levels.outcomes());
+    let rows = levels.into_iter().flat_map(|levels| levels.rows());
     rows.map(|(label, text)| property(label, &text))
 }
 
@@ -373,6 +373,12 @@ fn add_verification(suite: &mut TestSuite, verification: &Verification) {
 /// Test cases for the promised invariants, and for what was not decided.
 fn cases_of_history(checked: &dyn AnyCheckedHistory) -> Vec<TestCase> {
     let violations = checked.violations();
+    if let (Some(proof), [unknown]) = (violations.first(), checked.verdict().unknown)
+        && unknown.reason == Reason::UndeclaredLevel
+    {
+        let why = format!("{}\n{}", describe(proof), checked.why(unknown));
+        return vec![inconclusive(proof.anomaly.name, &why)];
+    }
     let mut cases = invariants(
         checked.verdict().promise,
         checked.exercised().into_iter(),

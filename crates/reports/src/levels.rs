@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use sibcheck_base::numbers::count;
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::{
-    AnyCheckedHistory, CheckedHistory, Outcome,
+    Anomaly, AnyCheckedHistory, CheckedHistory, Outcome,
     transactions::{Level, Transaction},
     verdict::Reason,
 };
@@ -22,13 +21,16 @@ fn transactions(checked: &dyn AnyCheckedHistory) -> Option<&CheckedHistory<Trans
 /// The strongest levels that hold, the weakest that fail, and the weakest that are undecided.
 pub(super) struct Levels {
     pub(super) hold: Vec<Level>,
-    /// Each with its anomaly, or with the number of its runs.
-    pub(super) fail: Vec<(Level, String)>,
+    /// Each with its anomaly, if it is of one history.
+    pub(super) fail: Vec<(Level, Option<Anomaly>)>,
     pub(super) undecided: Vec<Level>,
 }
 
 impl Levels {
-    fn of(outcomes: &[(Level, Outcome)], detail: impl Fn(Level) -> String) -> Option<Self> {
+    fn of(
+        outcomes: &[(Level, Outcome)],
+        anomaly: impl Fn(Level) -> Option<Anomaly>,
+    ) -> Option<Self> {
         let with = |wanted| {
             let same = outcomes.iter().filter(|(_, outcome)| *outcome == wanted);
             same.map(|(level, _)| *level).collect::<Vec<_>>()
@@ -37,7 +39,7 @@ impl Levels {
         let hold = Level::strongest(&with(Outcome::Valid));
         (!hold.is_empty()).then(|| Self {
             hold,
-            fail: fail.map(|level| (level, detail(level))).collect(),
+            fail: fail.map(|level| (level, anomaly(level))).collect(),
             undecided: Level::weakest(&with(Outcome::Unknown)),
         })
     }
@@ -51,7 +53,7 @@ impl Levels {
                 .iter()
                 .find(|failure| failure.figures.level == level);
             let first = failure.and_then(|failure| failure.violations.first());
-            first.map_or(String::new(), |first| first.finding.anomaly().to_string())
+            first.map(|first| first.finding.anomaly())
         })
     }
 
@@ -72,23 +74,11 @@ impl Levels {
             }
         };
         let outcomes: Vec<_> = Level::ALL.iter().map(outcome).collect();
-        Self::of(&outcomes, |level| {
-            format!("in {}", count(violated.count(level), "run"))
-        })
+        Self::of(&outcomes, |_| None)
     }
 
-    /// Rows of a report, each with its label.
+    /// The levels of each outcome that has some, with its label. What fails in runs is left to their finding.
     pub(super) fn rows(&self) -> Vec<(&'static str, String)> {
-        let mut rows = self.outcomes();
-        rows.push((
-            "claim",
-            "none was given; to require a level: --claim LEVEL".to_owned(),
-        ));
-        rows
-    }
-
-    /// The levels of each outcome that has some, with its label.
-    pub(super) fn outcomes(&self) -> Vec<(&'static str, String)> {
         let names = |levels: &[Level]| {
             levels
                 .iter()
@@ -99,7 +89,7 @@ impl Levels {
         let fail = self
             .fail
             .iter()
-            .map(|(level, detail)| format!("{level} ({detail})"));
+            .filter_map(|(level, anomaly)| Some(format!("{level} ({})", anomaly.as_ref()?)));
         let rows = [
             ("holds", names(&self.hold)),
             ("fails", fail.collect::<Vec<_>>().join(", ")),
@@ -118,18 +108,24 @@ pub(super) fn caveat(checked: &dyn AnyCheckedHistory) -> Option<String> {
     {
         return Some(", but only totals and balances were checked".to_owned());
     }
+    if !checked.violations().is_empty() {
+        return None;
+    }
     let (_, levels) = Levels::of_history(checked)?
-        .outcomes()
+        .rows()
         .into_iter()
         .find(|(label, _)| *label == "fails")?;
     Some(format!(", but NOT {levels}"))
 }
 
-/// The verdicts on the weakest levels that a history violates.
+/// The verdicts on the weakest levels that a history violates, unless its own verdict has a proof.
 pub(super) fn failures(checked: &dyn AnyCheckedHistory) -> Vec<CheckedHistory<Transaction>> {
     let Some(CheckedHistory { history, verdict }) = transactions(checked) else {
         return Vec::new();
     };
+    if !verdict.violations.is_empty() {
+        return Vec::new();
+    }
     let failures = verdict.figures.failures.iter().cloned();
     failures
         .map(|verdict| CheckedHistory {

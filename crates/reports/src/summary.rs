@@ -124,7 +124,7 @@ fn claim(name: &str, levels: Option<Levels>) -> String {
     let Some(levels) = levels else {
         return format!("claim {name}");
     };
-    let rows = levels.outcomes().into_iter();
+    let rows = levels.rows().into_iter();
     rows.map(|(label, text)| format!("{label} {text}"))
         .collect::<Vec<_>>()
         .join("; ")

@@ -46,7 +46,7 @@ pub(in crate::cli) struct Arguments {
 
     #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims(
         "The default is the claim that the history names. Without one, registers are checked as linearizable, and siblings as \
-         eventual. For transactions, only read-uncommitted is then required, and the strongest level is reported."
+         eventual. Transactions are checked as strict-serializable, but an anomaly that read-uncommitted permits gives exit code 3."
     ))]
     pub(super) claim: Option<ClaimOrLevel>,
 

@@ -74,6 +74,9 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Verification, 
             (reading, withheld) = usual;
         }
     }
+    if withheld.is_none() && !options.strongest {
+        reading.apply_default_level();
+    }
     let mut remarks = Vec::new();
     #[cfg(feature = "foreign-formats")]
     if withheld.is_none() {

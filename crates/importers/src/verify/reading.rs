@@ -1,6 +1,10 @@
 //! A file that was read and checked under one set of options.
 
-use sibcheck_checkers::{AnyCheckedHistory, Invariant, Outcome};
+use std::sync::Arc;
+
+use sibcheck_checkers::{
+    AnyCheckedHistory, CheckedHistory, Invariant, Outcome, transactions::Transaction,
+};
 
 use super::{HistoryVerdicts, ImportSource, Input, Options, Verification};
 use crate::{
@@ -72,6 +76,26 @@ impl<'a> Reading<'a> {
 
     pub(super) fn is_violated(&self) -> bool {
         self.verification.found.outcome() == Outcome::Violated
+    }
+
+    /// Whether its transactions violate only levels that were not declared.
+    pub(super) fn violates_undeclared_level(&self) -> bool {
+        let checked = self
+            .checked()
+            .and_then(|checked| checked.of::<Transaction>());
+        checked.is_some_and(|checked| checked.verdict.at_weakest_violated_level().is_some())
+    }
+
+    /// Holds transactions that declare no level to strict serializability.
+    pub(super) fn apply_default_level(&mut self) {
+        if let HistoryVerdicts::OneClaim(checked) = &mut self.verification.found
+            && let Some(CheckedHistory { history, verdict }) = checked.of::<Transaction>()
+        {
+            *checked = Box::new(CheckedHistory {
+                history: Arc::clone(history),
+                verdict: verdict.without_declared_level(),
+            });
+        }
     }
 
     /// The sentence of its main violation.

@@ -264,7 +264,11 @@ pub(super) fn write_unknown(
             Reason::Memory { .. } => "; raise --budget-bytes",
             _ => "",
         };
-        let line = format!("not tested: {}{more}", checked.why(unknown));
+        let label = match unknown.reason {
+            Reason::UndeclaredLevel => "conditional",
+            _ => "not tested",
+        };
+        let line = format!("{label}: {}{more}", checked.why(unknown));
         writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
     }
     match all.len().saturating_sub(MAX_UNKNOWN_REASONS) {

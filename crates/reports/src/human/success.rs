@@ -37,7 +37,7 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         let mut add = |name: &str, value: &str| writeln!(text, "{}", row(name, value, width));
         write_saved_first(result, &mut add)?;
         let levels = Levels::of_runs(&result.tally);
-        for (label, levels) in levels.iter().flat_map(Levels::outcomes) {
+        for (label, levels) in levels.iter().flat_map(Levels::rows) {
             add(label, &levels)?;
         }
         if report.subjects.len() == 1 && levels.is_none() {
@@ -50,13 +50,6 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
             writeln!(text, "{}", row("crashes", &coverage, width))?;
         }
         let mut warnings: Vec<_> = result.program.iter().flat_map(program_warnings).collect();
-        if levels.is_some() {
-            warnings.insert(
-                0,
-                "only the weakest level was required; require another with --claim LEVEL"
-                    .to_owned(),
-            );
-        }
         warnings.extend(weaknesses(result));
         if !warnings.is_empty() {
             writeln!(text, "{}", row("warning", &warnings.join("; "), width))?;

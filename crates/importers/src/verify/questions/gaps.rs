@@ -60,7 +60,7 @@ pub(super) fn unchecked(reading: &Reading<'_>) -> Option<String> {
         && has(Remark::IGNORED_CONDITIONS)
     {
         "the conditions of puts were not checked; give --model revisioned to check them, or --object register to ignore them"
-    } else if reading.is_violated() {
+    } else if reading.is_violated() || reading.violates_undeclared_level() {
         let why =
             "reads return sets, which do not show the order of appends; record them as vectors";
         has(Remark::SORTED_SETS).then_some(why)?
