@@ -37,8 +37,8 @@ pub(super) struct ProfileFlags {
     #[arg(long, value_hint = ValueHint::Other, help = lists::claims(
         "Not every data type supports every claim. The default is the claim of the profile, the built-in store or the dialect. \
          Registers are checked as linearizable. Stores with siblings are checked as linearizable on one node, and as eventual \
-         on several; check and fuzz may also try quorum. For txn-list-append, txn-rw-register and the txn stores, only \
-         read-uncommitted is required, and the strongest level is reported."
+         on several; check and fuzz may also try quorum. txn-list-append and txn-rw-register are checked as \
+         strict-serializable, but an anomaly that read-uncommitted permits gives exit code 3."
     ))]
     claim: Option<ClaimOrLevel>,
 

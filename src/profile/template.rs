@@ -205,6 +205,7 @@ fn explanation(rule: &Rule) -> String {
         Guarantee::Recovery => {
             return "If it stops serving while no fault is in place, the result is UNKNOWN. To make that a failure, add recovers = true.".to_owned();
         }
+        Guarantee::Isolation => "add claim = \"strict-serializable\"".to_owned(),
         Guarantee::Quorum => "write claim = \"quorum\"".to_owned(),
         Guarantee::ReplacedDisks => "add the line replace-disks = true".to_owned(),
     };

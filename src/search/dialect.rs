@@ -4,6 +4,7 @@
 use std::rc::Rc;
 
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
+use sibcheck_checkers::transactions::Level;
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
 use sibcheck_results::{Condition, Setting, SubjectResult, exit::Failure};
@@ -64,6 +65,7 @@ impl<'a> DialectSearch<'a> {
         let state = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
         let mut engine = Plans::begin(context, rule, under_test, state, request.clone(), kept)?;
         engine.target.assumptions = settings.assumptions();
+        subject.set_isolation_check(settings.guesses().contains(&Guarantee::Isolation));
         Ok(Self {
             context,
             program,
@@ -118,6 +120,9 @@ impl<'a> DialectSearch<'a> {
         self.prepared
             .subject
             .set_recovery_check(narrowed.checks_recovery);
+        self.prepared
+            .subject
+            .set_isolation_check(narrowed.guesses().contains(&Guarantee::Isolation));
         plans.campaign.narrow(
             &*self.prepared.subject,
             &narrowed.shape,
@@ -258,6 +263,17 @@ fn condition(rule: &Rule, prepared: &PreparedProgram) -> Condition {
             Guarantee::Quorum => {
                 let claim = if holds { "quorum" } else { "eventual" };
                 (format!("claim = {claim:?}"), format!("--claim {claim}"))
+            }
+            Guarantee::Isolation => {
+                let level = if holds {
+                    Level::STRICT_SERIALIZABLE
+                } else {
+                    Level::READ_UNCOMMITTED
+                };
+                (
+                    format!("claim = {:?}", level.name()),
+                    format!("--claim {level}"),
+                )
             }
             Guarantee::ReplacedDisks => (
                 format!("replace-disks = {holds}"),

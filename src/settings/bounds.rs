@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     simulation::FaultName,
     workloads::{Dialect, collections::TransactionOptions},
 };
-use sibcheck_stores::Store;
+use sibcheck_stores::{Isolation, Store};
 
 use sibcheck_driver::driver::NodeNames;
 
@@ -82,7 +82,15 @@ pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, Set
         "--claim linearizable and --nodes {nodes} contradict each other: the reference stores promise linearizable on one \
          node only; drop one of the two flags"
     );
-    let dialect = store.dialect().and_then(|name| name.parse().ok());
+    let mut dialect: Option<Dialect> = store.dialect().and_then(|name| name.parse().ok());
+    let level = match store.isolation() {
+        Some(Isolation::ReadCommitted) => "strong-read-committed".parse().ok(),
+        Some(Isolation::Snapshot) => "strong-snapshot-isolation".parse().ok(),
+        Some(Isolation::Serializable) | None => None,
+    };
+    if let Some(level) = level {
+        dialect = dialect.map(|dialect| dialect.with_isolation(level));
+    }
     bounds(options, Some(store), dialect, nodes)
 }
 

@@ -63,6 +63,7 @@ impl Settings {
             match rule.guarantee {
                 Guarantee::Recovery => checks_recovery = true,
                 Guarantee::Quorum => shape.claim = Claim::Quorum,
+                Guarantee::Isolation => {}
                 Guarantee::ReplacedDisks => replaces_disks = true,
                 Guarantee::Survives(fault) => faults.push(fault),
             }
@@ -156,6 +157,7 @@ impl Settings {
         }) {
             match rule.guarantee {
                 Guarantee::Quorum => narrowed.shape.claim = narrowed.shape.usual_claim(),
+                Guarantee::Isolation => {}
                 Guarantee::ReplacedDisks => narrowed.replaces_disks = false,
                 Guarantee::Recovery => narrowed.checks_recovery = false,
                 Guarantee::Survives(fault) => {

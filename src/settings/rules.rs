@@ -8,7 +8,7 @@ use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_engine::Inference::{self, Cheap, Full, Neutral};
 use sibcheck_simulator::{
     plans::{
-        Guarantee::{self, Quorum, Recovery, ReplacedDisks, Survives},
+        Guarantee::{self, Isolation, Quorum, Recovery, ReplacedDisks, Survives},
         Shape, Time,
     },
     simulation::FaultName::{
@@ -145,6 +145,11 @@ const RULES: &[Rule] = &[
         applies: |input| input.passes(Experiment::Quorum),
     },
     Rule {
+        guarantee: Isolation, is_guess: true, level: Neutral,
+        evidence: "transactions default to strict serializability, as in Maelstrom",
+        applies: |_| true,
+    },
+    Rule {
         guarantee: Recovery, is_guess: true, level: Cheap,
         evidence: "a store is expected to serve while no fault is in place",
         applies: |input| input.options.schedule.steady_for.is_none(),
@@ -224,6 +229,10 @@ impl RuleInput<'_> {
                     && !shape.replica_monotonic
             }
             Recovery => options.recovers.is_none() && can_recover(shape),
+            Isolation => {
+                let transactions = shape.program.as_ref().and_then(Dialect::transactions);
+                transactions.is_some_and(|options| options.level().is_none())
+            }
             Quorum => {
                 self.is(Siblings)
                     && shape.nodes > 1

@@ -71,7 +71,11 @@ impl Replayer {
         plan.setup.checks_recovery &= options.recovers != Some(false);
         plan.faults
             .retain(|fault| !options.declined_faults.contains(&fault.what.name()));
+        if let Some(Ok(level)) = options.claim.map(ClaimOrLevel::level) {
+            plan.declare_isolation(level);
+        }
         plan.setup.assumes.retain(|guarantee| match guarantee {
+            Guarantee::Isolation => true,
             Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
                 options.claim,

@@ -88,6 +88,9 @@ impl Check {
             if plan.time == Time::Virtual && why_no_virtual_time().is_some() {
                 plan = plan.in_real_time();
             }
+            if let Some(level) = self.isolation {
+                plan.declare_isolation(level);
+            }
             plan.setup.add_log_patterns(logs.log_patterns());
             let subject = ProgramUnderTest::for_replay(program, &plan).map_err(Problem::unknown)?;
             return self.run_saved(&subject.annotated(), plan);

@@ -10,29 +10,29 @@ use crate::support::{empty_folder, run_words, search};
 
 fn controls_hold_exactly_their_levels(seed: u64, runs: u64) {
     let folder = empty_folder(&format!("transactions-controls-{runs}"));
-    for (store, holds, fails) in [
+    let controls: [(&str, &str, &[&str], &[&str]); 3] = [
         (
             "read-committed",
-            json!(["strong-read-committed", "monotonic-read-committed"]),
-            json!(["read-atomic", "snapshot-isolation"]),
+            "strong-read-committed",
+            &["monotonic-read-committed"],
+            &["read-atomic", "snapshot-isolation"],
         ),
         (
             "snapshot-isolation",
-            json!(["strong-snapshot-isolation"]),
-            json!(["serializable"]),
+            "strong-snapshot-isolation",
+            &[],
+            &["serializable"],
         ),
-        ("serializable", json!(["strict-serializable"]), json!([])),
-    ] {
-        let output = run_words(
-            &folder,
-            &format!("check --store txn:{store} --seed {seed} --runs {runs} --format json"),
-        )
-        .expect(0, &[]);
-        let report: Json = serde_json::from_str(&output.stdout).unwrap();
-        assert_eq!(
-            report["stores"][0]["isolation"],
-            json!({"holds": holds, "fails": fails, "undecided": []})
-        );
+        ("serializable", "strict-serializable", &[], &[]),
+    ];
+    for (store, claim, holds, fails) in controls {
+        let check = format!("check --store txn:{store} --seed {seed} --runs {runs}");
+        run_words(&folder, &check).expect(0, &[&format!("VALID (claim {claim})")]);
+        for (levels, code) in [(holds, 0), (fails, 1)] {
+            for level in levels {
+                run_words(&folder, &format!("{check} --claim {level}")).expect(code, &[]);
+            }
+        }
     }
 }
 

@@ -100,6 +100,11 @@ impl Tables {
         self.claimed
     }
 
+    /// Replaces the claimed level.
+    pub const fn set_claimed(&mut self, level: Level) {
+        self.claimed = Some(level);
+    }
+
     pub(super) fn is_delete(&self, version: u32) -> bool {
         self.values.get(version as usize) == Some(&Scalar::Deleted)
     }

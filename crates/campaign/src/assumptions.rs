@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     simulation::FaultName,
 };
 
-use super::{ObservedRun, Purpose, RunError, Subject};
+use super::{ObservedRun, Purpose, RunError, Subject, isolation};
 
 /// What plans demand of a subject although it was neither declared nor observed.
 #[derive(Clone, Debug, Default)]
@@ -45,6 +45,10 @@ impl Assumptions {
     ) -> Result<ObservedRun, RunError> {
         let mut observed = subject.run(plan, purpose)?;
         let mut needs = Self::of_saved(std::mem::take(&mut plan.setup.assumes));
+        if plan.lacks_isolation_level() && plan.expect.is_none() {
+            observed.run.demand_all_levels();
+            needs.guarantees.push(Guarantee::Isolation);
+        }
         if observed.is_finding() {
             needs.narrow(subject, plan, &mut observed);
             plan.setup.assumes = needs.guarantees;
@@ -56,6 +60,7 @@ impl Assumptions {
     pub fn used_by(&self, plan: &Plan) -> Vec<Guarantee> {
         let is_used = |guarantee: &Guarantee| {
             *guarantee == Guarantee::Quorum && plan.claim == Claim::Quorum
+                || *guarantee == Guarantee::Isolation && plan.lacks_isolation_level()
                 || plan
                     .faults
                     .iter()
@@ -89,10 +94,18 @@ impl Assumptions {
     /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder
     /// one, which is no more certain.
     pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
+        let assumes_isolation =
+            self.guarantees.contains(&Guarantee::Isolation) && isolation::narrow(plan, observed);
+        self.guarantees
+            .retain(|guarantee| *guarantee != Guarantee::Isolation);
         let assumes_recovery = self.guarantees.contains(&Guarantee::Recovery);
         self.guarantees
             .retain(|guarantee| *guarantee != Guarantee::Recovery);
         self.narrow_plan(subject, plan, observed);
+        // Without the assumed faults, the run may violate a weaker level.
+        if assumes_isolation && isolation::narrow(plan, observed) {
+            self.guarantees.push(Guarantee::Isolation);
+        }
         if assumes_recovery && observed.lacks_recovery() {
             self.guarantees.push(Guarantee::Recovery);
         }

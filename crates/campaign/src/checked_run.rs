@@ -66,7 +66,8 @@ fn malformed_history_error(error: impl fmt::Display) -> RunError {
     ))
 }
 
-fn check_history<A: Object>(
+/// Checks a history against the claim of a plan.
+pub(crate) fn check_history<A: Object>(
     plan: &Plan,
     history: History<A>,
     run: Run,

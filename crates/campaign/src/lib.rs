@@ -15,6 +15,7 @@ mod efficiency;
 mod evidence;
 mod execution;
 mod failure;
+mod isolation;
 pub mod kept;
 mod levels;
 pub mod logs;

@@ -63,9 +63,24 @@ impl SubjectResult {
                     || options.is_maelstrom()
                     || options.is_store_task() =>
             {
-                options.level().unwrap_or(Level::READ_UNCOMMITTED).name()
+                options
+                    .level()
+                    .map_or_else(|| self.undeclared_level_name(), Level::name)
             }
             _ => self.shape.claim.name(),
+        }
+    }
+
+    /// The name of the level that the result is about if none is declared: that of its proof, or else strict serializability,
+    /// unless some run was not seen to keep it.
+    fn undeclared_level_name(&self) -> &'static str {
+        let kept = &self.tally.situations.kept_levels;
+        if let Some(proof) = &self.proof {
+            proof.run.history.verdict().claim_name
+        } else if kept.count(Level::STRICT_SERIALIZABLE) >= self.tally.runs(Outcome::Valid) {
+            Level::STRICT_SERIALIZABLE.name()
+        } else {
+            Level::READ_UNCOMMITTED.name()
         }
     }
 

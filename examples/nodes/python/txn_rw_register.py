@@ -2,7 +2,7 @@
 """Totally available, causally consistent transactions on registers, for Maelstrom's workload txn-rw-register.
 
 A node executes a transaction on its own copy and stamps all its writes with one Lamport timestamp. Every 100 ms it sends
-its whole copy to its peers, and for each key the greater timestamp wins.
+its whole copy to its peers, and for each key the greater timestamp wins. Check it with --claim causal.
 
 --silent        never sends its copy
 --arrival-wins  sends each transaction's writes once, and what arrives last wins

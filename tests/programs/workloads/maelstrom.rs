@@ -69,7 +69,12 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
     };
     let examples = search::sample(3, examples(&folder));
     of_each(&correct(&examples), |(bin, dialect)| {
-        let right = check(bin, &[]);
+        let claim: &[&str] = if *dialect == "txn-rw-register" {
+            &["--claim", "causal"]
+        } else {
+            &[]
+        };
+        let right = check(bin, claim);
         assert_eq!(right.code, Some(0), "{bin}: {right:?}");
         assert!(
             right.stdout.contains(&format!("dialect {dialect}")),

@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use crate::support::{empty_folder, have, of_each, run_args, search};
+use crate::support::{empty_folder, have, of_each, results_in, run_args, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes/python");
 
@@ -16,13 +16,13 @@ fn levels_are_found_and_required() {
     }
     let check = "check --seed 1 --ops 60 --runs 3 --faults none --shrink-for 0s";
     let test = "test -w txn-rw-register --seed 1 --node-count 2 --concurrency 2n --time-limit 2 --rate 100 --shrink-for 0s";
-    let cases: [(&str, String, i32, &[&str]); 8] = [
+    let cases: [(&str, String, i32, &[&str]); 9] = [
 ("txn_rw_register.py --key-clocks", "check --seed 1 --ops 300 --clients 15 --keys 9 --groups 3 --runs 20 --faults none --shrink-for 0s --verbose".to_owned(), 1, &["violations  G0"]),
         (
             "txn_list_append.py",
             check.to_owned(),
             0,
-            &["holds strict-serializable", "--claim LEVEL"],
+            &["VALID (claim strict-serializable)"],
         ),
         (
             "txn_list_append.py --cached",
@@ -36,7 +36,8 @@ fn levels_are_found_and_required() {
             1,
             &["G-single-item-realtime"],
         ),
-        ("txn_rw_register.py", check.to_owned(), 0, &["holds causal"]),
+        ("txn_rw_register.py", check.to_owned(), 3, &["holds causal", "--claim read-uncommitted"]),
+        ("txn_rw_register.py", format!("{check} --claim causal"), 0, &["VALID (claim causal)"]),
         (
             "txn_rw_register.py",
             test.to_owned(),
@@ -76,6 +77,40 @@ fn levels_are_found_and_required() {
         let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
         run_args(&folder, &line).expect(*code, words);
     });
+}
+
+#[test]
+fn an_anomaly_of_an_undeclared_level_is_conditional() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("transactions-undeclared");
+    let run = |line: &str, flag: &str| {
+        let bin = format!("python3 {NODES}/txn_list_append.py {flag}");
+        let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
+        run_args(&folder, &line)
+    };
+    let check =
+        "check --dialect txn-list-append --seed 1 --ops 60 --runs 3 --faults none --shrink-for 0s";
+    let words = [
+        "G-single-item-realtime",
+        "--claim strict-serializable",
+        "--claim read-uncommitted",
+    ];
+    run(check, "--cached").expect(3, &words);
+    let mut saved = results_in(folder.join("sibcheck-results")).unwrap();
+    let plan = saved.next().unwrap().unwrap().path().join("plan.json");
+    let replay = format!("replay {}", plan.strip_prefix(&folder).unwrap().display());
+    run(&replay, "--cached").expect(3, &["a level above read-uncommitted"]);
+    run(&replay, "").expect(0, &[]);
+    for (level, code) in [("strict-serializable", 1), ("serializable", 0)] {
+        let profile =
+            format!("command = \"python3 {NODES}/txn_list_append.py\"\nclaim = \"{level}\"\n");
+        fs::write(folder.join("sibcheck.toml"), profile).unwrap();
+        run(&replay, "--cached").expect(code, &[]);
+    }
+    fs::remove_file(folder.join("sibcheck.toml")).unwrap();
+    run(check, "--blind").expect(1, &["VIOLATED (claim read-uncommitted)", "Lost write"]);
 }
 
 #[test]

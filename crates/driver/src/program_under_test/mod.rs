@@ -83,6 +83,8 @@ pub struct ProgramUnderTest {
     preempts_threads: bool,
     /// Whether its runs end with the check that the nodes serve again.
     checks_recovery: AtomicBool,
+    /// Whether a run of transactions without an isolation level fails if it violates any.
+    demands_all_levels: AtomicBool,
     stats: Mutex<ProgramFacts>,
     schedule: Pacing,
     /// The ports on localhost, in namespaces.
@@ -121,6 +123,7 @@ impl ProgramUnderTest {
             is_replay: false,
             preempts_threads: true,
             checks_recovery: AtomicBool::new(false),
+            demands_all_levels: AtomicBool::new(false),
             stats: Mutex::new(ProgramFacts {
                 real_time_because,
                 ..ProgramFacts::default()
@@ -188,6 +191,11 @@ impl ProgramUnderTest {
     /// Sets whether its next runs end with the check that the nodes serve again.
     pub fn set_recovery_check(&self, is_on: bool) {
         self.checks_recovery.store(is_on, Ordering::Relaxed);
+    }
+
+    /// Sets whether its next runs of transactions without an isolation level fail if they violate any.
+    pub fn set_isolation_check(&self, is_on: bool) {
+        self.demands_all_levels.store(is_on, Ordering::Relaxed);
     }
 
     /// Shares with other subjects of its program whether the nodes ignore the end of their input.
@@ -399,7 +407,7 @@ impl ProgramUnderTest {
         // The trace needs the names of the history.
         let client_names = recorded.history.clients.clone();
         let node_names = recorded.history.nodes.clone();
-        let run = check_run::<W>(plan, recorded)?;
+        let mut run = check_run::<W>(plan, recorded)?;
         if purpose == Purpose::Search {
             stats
                 .crash_sites
@@ -411,6 +419,9 @@ impl ProgramUnderTest {
             }
             breach => (None, breach.or_else(|| Breach::of_recovery(&run))),
         };
+        if self.demands_all_levels.load(Ordering::Relaxed) {
+            run.demand_all_levels();
+        }
         let found = run.history.verdict().outcome == Outcome::Violated
             || of_machine.is_some()
             || breach.is_some();

@@ -84,7 +84,7 @@ use std::{fmt, str::FromStr};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_base::names::{as_text, variants};
-use sibcheck_checkers::{Claim, Invariant, Outcome, Promise};
+use sibcheck_checkers::{Claim, Invariant, Outcome, Promise, transactions::Level};
 use sibcheck_stores::{Key, Store};
 use strum::{IntoStaticStr, VariantArray};
 
@@ -187,6 +187,30 @@ impl Plan {
     /// The dialect and the isolation level of its transactions, if it has any.
     pub fn transactions(&self) -> Option<TransactionOptions> {
         transactions_of(self.store, self.program.as_ref())
+    }
+
+    /// Whether it has transactions, and requires no isolation level of them.
+    pub fn lacks_isolation_level(&self) -> bool {
+        self.transactions()
+            .is_some_and(|options| options.level().is_none())
+    }
+
+    /// Requires an isolation level of its transactions. That changes how its run is checked, but not the run.
+    pub fn set_isolation(&mut self, level: Level) {
+        self.program = self
+            .program
+            .take()
+            .map(|dialect| dialect.with_isolation(level));
+    }
+
+    /// Replaces an isolation level that is missing or only assumed by the declared one.
+    pub fn declare_isolation(&mut self, level: Level) {
+        if self.lacks_isolation_level() || self.setup.assumes.contains(&Guarantee::Isolation) {
+            self.set_isolation(level);
+            self.setup
+                .assumes
+                .retain(|guarantee| *guarantee != Guarantee::Isolation);
+        }
     }
 
     /// The same plan in real time, with a longer timeout.

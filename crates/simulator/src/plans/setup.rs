@@ -71,6 +71,8 @@ impl Setup {
 pub enum Guarantee {
     /// It keeps the claim `quorum`.
     Quorum,
+    /// Its transactions keep an isolation level above read uncommitted.
+    Isolation,
     /// It survives the replacement of a disk whose acknowledged writes are on other nodes, too.
     ReplacedDisks,
     /// It survives a fault.
@@ -90,6 +92,7 @@ impl fmt::Display for Guarantee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Quorum => f.write_str("the claim quorum"),
+            Self::Isolation => f.write_str("a level above read-uncommitted"),
             Self::ReplacedDisks => f.write_str("the fault disk-loss or old-disk"),
             Self::Recovery => f.write_str("the promise to recover and respond"),
             Self::Survives(fault) => write!(f, "the fault {}", fault.name()),

@@ -12,7 +12,7 @@ use serde::{
 };
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::{self, Outside};
-use sibcheck_checkers::{Claim, collections::Model};
+use sibcheck_checkers::{Claim, collections::Model, transactions::Level};
 use strum::VariantArray;
 
 use super::{
@@ -154,6 +154,17 @@ impl Dialect {
             Messages::Execute => Self::Collections(Model::Transactions),
             messages => Self::Transactions(messages),
         }
+    }
+
+    /// The same dialect with a required isolation level, if it has transactions.
+    #[must_use]
+    pub fn with_isolation(self, level: Level) -> Self {
+        self.transactions().map_or(self, |options| {
+            Self::of_transactions(TransactionOptions {
+                isolation: Some(level),
+                ..options
+            })
+        })
     }
 
     /// `dvv-full` with requests that choose these quorums.

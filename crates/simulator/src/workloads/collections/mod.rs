@@ -189,9 +189,14 @@ impl Workload for Collections {
     }
 
     fn claims_of(schema: &Schema, _nodes: u32) -> Vec<Claim> {
+        let is_maelstrom = schema
+            .transactions
+            .is_some_and(TransactionOptions::is_maelstrom);
         match schema.transactions.map(TransactionOptions::level) {
             // Under any weaker level a node may lag behind the others.
             Some(level) if level != Some(Level::STRICT_SERIALIZABLE) => vec![Claim::Eventual],
+            // A plan that was drawn without a level keeps its claim when it gets one.
+            _ if is_maelstrom => vec![Claim::Linearizable, Claim::Eventual],
             _ => schema.model.claims().to_vec(),
         }
     }

@@ -128,7 +128,7 @@ impl TransactionOptions {
         matches!(self.messages, Messages::Mvcc | Messages::Regions)
     }
 
-    /// The level that is required. With `None`, runs find out which levels hold.
+    /// The level that is required. With `None`, runs check all levels, and a search guesses that all hold.
     pub fn level(self) -> Option<Level> {
         self.isolation.or_else(|| match self.messages {
             Messages::ListAppend | Messages::RwRegister => None,
