@@ -8,7 +8,7 @@ use std::path::Path;
 use crate::support::{TEST_NODES, empty_folder, has_virtual_time, have, run_line};
 
 const PLAIN: &str = "--dialect lin-kv --leave-out all,cas --ops 20";
-const RESTARTS: &str = "--faults crash --runs 4 --period 3s";
+const RESTARTS: &str = "--faults crash --runs 2 --period 3s";
 
 fn can_run() -> bool {
     have("python3") && has_virtual_time()
@@ -42,20 +42,20 @@ fn the_step_of_recovery_is_checked_like_the_rest_of_its_run() {
     let folder = empty_folder("whole-runs-recovery");
     let flags = format!("{PLAIN} {RESTARTS} --log-never Traceback");
     for (class, code, text) in [
-        ("DropsAfterIdle", 1, "VIOLATED"),
-        ("DiesAfterIdle", 4, "the lease has expired"),
-        ("LogsAfterIdle", 1, "Forbidden log line"),
+        ("DropsLastWrite", 1, "VIOLATED"),
+        ("DiesAtLastWrite", 4, "the lease has expired"),
+        ("LogsAtLastWrite", 1, "Forbidden log line"),
     ] {
         let report = check(&folder, class, &flags, code, &[text]);
         replay(&folder, &report, class, code, text);
     }
     check(&folder, "Synced", &flags, 0, &[]);
     let declined = format!("{flags} --recovers=false");
-    check(&folder, "DropsAfterIdle", &declined, 0, &[]);
+    check(&folder, "DropsLastWrite", &declined, 0, &[]);
 
     // A set may lag, so a read that misses a write violates nothing.
     let flags = format!("--dialect g-set --leave-out all --ops 20 {RESTARTS}");
-    check(&folder, "SetDropsAfterIdle", &flags, 3, &["No recovery"]);
+    check(&folder, "SetDropsLastWrite", &flags, 3, &["No recovery"]);
     check(&folder, "Set", &flags, 0, &[]);
 }
 

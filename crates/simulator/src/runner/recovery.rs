@@ -240,11 +240,21 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Writes a key that no operation has used, and returns the call if it succeeds. An earlier attempt may have left a lock on its own.
     fn write_new_key(&mut self, client: usize, node: u32, write: Act) -> Option<Call> {
-        let key = index(self.history.keys.len());
         let name = self.unused_key()?;
+        let has_keys = self.plan.program.as_ref().is_none_or(
+            |dialect| with_schema!(dialect.schema(), Own, schema => schema.has_keys()),
+        );
+        // A set or a counter is a single object.
+        let key = if has_keys {
+            index(self.history.keys.len())
+        } else {
+            0
+        };
         let act = plain_write(write, key)?.try_into().ok()?;
         let act = self.client_state.prepare_write(&name, act);
-        self.history.keys.push(name);
+        if has_keys {
+            self.history.keys.push(name);
+        }
         let call = self.next_call(client, key);
         let invocation = self.client_state.begin(call, act, &self.history.operations);
         self.succeeds(|runner| runner.invoke(call, node, invocation))

@@ -128,6 +128,12 @@ impl workloads::Clients<Collections> for Clients {
         let key = self.keys.get(write.key as usize).map_or("", Key::as_str);
         match self.model {
             Model::Transactions => returns_first_write(&read.action.response.to_json(), key),
+            Model::Broadcast | Model::GSet => {
+                let element = self.values.last().and_then(Json::as_f64);
+                let returned = read.action.response.to_json();
+                let mut returned = returned.as_array().into_iter().flatten();
+                returned.any(|each| each.as_f64() == element)
+            }
             Model::Kafka => {
                 let polled = self.next_offsets.get(&write.client);
                 polled.is_some_and(|offsets| offsets.contains_key(key))
