@@ -496,6 +496,7 @@ impl Probes {
         if !draft.has_unknown_values() {
             return Ok(None);
         }
+        self.prober.log_patterns = draft.declared.log_patterns().cloned().collect();
         let Draft {
             program,
             shape,

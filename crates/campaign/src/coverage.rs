@@ -159,7 +159,8 @@ impl Coverage<'_> {
         count.is_some_and(|count| count.exercised > 0)
     }
 
-    fn has_shared_state(&self) -> bool {
+    /// Whether the workload has state that nodes share.
+    pub fn has_shared_state(&self) -> bool {
         self.shape
             .program
             .as_ref()

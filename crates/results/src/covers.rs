@@ -226,6 +226,10 @@ impl SubjectResult {
                 "it hit no file in a node's working directory".to_owned(),
             ),
             Aspect::Fault(_) => (RowState::NotTested, "no message was affected".to_owned()),
+            Aspect::Recovery if !coverage.has_shared_state() => (
+                RowState::DoesNotApply,
+                "the nodes have no state to share".to_owned(),
+            ),
             Aspect::Recovery if !FaultName::ALL.iter().any(has_outage) => (
                 RowState::DoesNotApply,
                 "no run had a fault to recover from".to_owned(),

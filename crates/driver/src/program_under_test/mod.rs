@@ -93,7 +93,7 @@ pub struct ProgramUnderTest {
     pub machine: Machine,
     /// The nodes that have died in its experiments.
     pub probe_deaths: ProbeDeaths,
-    /// The patterns for the logs of its runs. Probes have none.
+    /// The patterns for the logs of its runs. Experiments have none: the runs have their faults, too.
     pub log_checks: LogChecks,
     logging: Option<Logging>,
     /// Whether its traces have annotations.

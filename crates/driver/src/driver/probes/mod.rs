@@ -36,7 +36,7 @@ use std::{collections::BTreeSet, fs, time::Duration};
 use sibcheck_base::files::remove_folder;
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
-    plans::{LocalhostPorts, Machine, NetworkKind, Time},
+    plans::{LocalhostPorts, LogPattern, Machine, NetworkKind, Time},
     workloads::Dialect,
 };
 
@@ -64,6 +64,8 @@ pub struct Prober {
     network: NetworkKind,
     /// The ports on localhost, in namespaces.
     pub localhost_ports: LocalhostPorts,
+    /// The patterns for logs. A refusal that violates one is a failure.
+    pub log_patterns: Vec<LogPattern>,
     machine: Machine,
     deaths: ProbeDeaths,
     /// Whether the program was observed never to become idle.
@@ -108,6 +110,7 @@ impl Prober {
             simulated: true,
             network: NetworkKind::Simulated,
             localhost_ports: LocalhostPorts::default(),
+            log_patterns: Vec::new(),
             machine: machine.clone(),
             deaths: deaths.clone(),
             never_idle: false,

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{display, numbers::make_numbers_exact};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
-    plans::Table,
+    plans::{LogPattern, Table},
     protocol::ErrorCode,
     workloads::{ClientRequest, Codec, Schema as _, Workload},
 };
@@ -93,6 +93,7 @@ pub(super) struct ProbeClient<'p, W: Workload> {
     values: &'p [Json],
     codec: W::Codec<'p>,
     timeout: Duration,
+    log_patterns: Vec<LogPattern>,
     /// The node that receives the requests.
     target: usize,
     /// The number of requests so far.
@@ -117,6 +118,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             codec: W::Codec::new(schema, &names, 1, values),
             names,
             timeout: prober.response_timeout(),
+            log_patterns: prober.log_patterns.clone(),
             target: 0,
             requests: 0,
             sends_cas: true,
@@ -271,6 +273,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
                 .iter()
                 .position(|value| key.is_none() && value == shape);
             let position = position.unwrap_or(0);
+            let log_lengths = cluster.log_lengths();
             let mut result = self.round_trip(cluster, key.clone(), position)?;
             // It may have been refused for another reason, such as an election.
             let is_indefinite = key.is_none() && matches!(result, Err(Problem::Indefinite(_)));
@@ -279,9 +282,14 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             {
                 result = self.round_trip(cluster, key, position)?;
             }
-            let Err(problem) = result else {
+            let Err(mut problem) = result else {
                 continue;
             };
+            if let Problem::Refused(how) = &problem
+                && cluster.violates_since(&log_lengths, &self.log_patterns)
+            {
+                problem = Problem::Failed(format!("{how}, with a forbidden log line"));
+            }
             // A value that it does not accept may have broken the node for later ones.
             let is_usable = self.round_trip_fresh_key(cluster, 0)?.is_ok();
             if !is_usable && let Problem::Indefinite(how) = problem {

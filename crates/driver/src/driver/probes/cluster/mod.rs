@@ -4,6 +4,7 @@
 //! never respond. If the program allows it, its clock is simulated, so an election takes no real time.
 
 mod init;
+mod logs;
 mod member;
 
 use std::{
