@@ -186,7 +186,6 @@ pub(crate) struct Crash {
 
 /// The type of an exception, and its place.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(expecting = "struct Origin")]
 pub(crate) struct ExceptionOrigin {
     #[serde(rename = "type")]
     pub(crate) type_name: String,

@@ -66,7 +66,7 @@ pub struct Script {
 
 /// Something that happens at one replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, expecting = "struct Step")]
+#[serde(deny_unknown_fields)]
 pub(crate) struct ScriptStep {
     pub(crate) replica: usize,
     pub(crate) key: usize,
@@ -236,7 +236,6 @@ impl Script {
     /// With the place of what is wrong.
     pub fn read(text: &str) -> Result<Self, ScriptError> {
         #[derive(Deserialize)]
-        #[serde(expecting = "struct Version")]
         struct VersionField {
             sibcheck_script: u32,
         }

@@ -298,7 +298,6 @@ impl Server {
     /// Parses a line, and refuses a request that is nested too deeply or has an integer that would be rounded.
     fn parse(&self, line: &[u8]) -> Result<Envelope, MalformedMessage> {
         #[derive(Deserialize)]
-        #[serde(expecting = "struct Message")]
         struct RawEnvelope<Body> {
             src: String,
             dest: String,

@@ -90,7 +90,6 @@ pub(super) fn number_of_run(run: u64, contract: &Contract) -> Option<u64> {
 
 /// A range of histories that have passed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(expecting = "struct Enumerated")]
 pub(crate) struct EnumeratedRange {
     /// The number of the first.
     start: u64,

@@ -52,7 +52,7 @@ pub struct LogPattern {
 
 /// A pattern as files have it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, expecting = "struct Source")]
+#[serde(deny_unknown_fields)]
 struct StoredPattern {
     rule: LogRule,
     pattern: String,

@@ -153,7 +153,7 @@ pub struct Plan {
 
 /// The verdict that a saved plan is expected to lead to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, expecting = "struct Expected")]
+#[serde(deny_unknown_fields)]
 pub struct ExpectedVerdict {
     /// The outcome.
     #[serde(with = "as_text")]
@@ -329,7 +329,7 @@ impl FromStr for Time {
 
 /// One operation of a client. `A` is the type of its act: that of any workload or, while a file is read, of one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, expecting = "struct Step")]
+#[serde(deny_unknown_fields)]
 pub struct PlanStep<A = Act> {
     /// How long the client waits before it.
     pub think_ns: Nanos,

@@ -189,7 +189,6 @@ pub struct Write<V> {
 /// The outcome of a write.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[serde(rename = "Outcome", expecting = "enum Outcome")]
 pub enum WriteOutcome {
     /// Enough nodes have it on storage, under this version.
     Written(DottedVersionVector),

@@ -45,7 +45,6 @@ pub struct Dots(pub u64, pub u64);
 
 /// One incarnation of a node: from a start to the next one. Later ones are greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename = "Life", expecting = "struct Life")]
 pub struct Incarnation {
     /// The number of the disk.
     pub disk: u64,
@@ -138,7 +137,6 @@ fn part(actor: &Actor, node: &Actor, sign: char) -> u64 {
 
 /// A node's data for a key.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename = "Kept", expecting = "struct Kept")]
 pub struct KeyRecord<V> {
     /// All siblings, and all events that the node knows of.
     pub set: DvvSet<V>,

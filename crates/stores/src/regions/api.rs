@@ -9,7 +9,6 @@ use crate::{Key, NumberedWrite, RegisterAnswer, RegisterRequest, raft::freshness
 /// What a key holds. Unlike `Option<Json>`, it tells a stored null from an absent key in JSON.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[serde(rename = "Value", expecting = "enum Value")]
 pub enum MvccValue {
     /// The key was never written, or deleted. As a version it is a tombstone.
     #[default]

@@ -218,10 +218,6 @@ pub(super) enum OracleOp {
 /// The result of an [`Op`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[serde(
-    rename = "Outcome",
-    expecting = "data did not match any variant of untagged enum Outcome"
-)]
 pub(crate) enum OpOutcome {
     Version(Version),
     /// The keys are locked, and have these values.

@@ -50,10 +50,6 @@ pub struct State {
 fn versions_or_registers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Mvcc, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
-    #[serde(
-        rename = "Stored",
-        expecting = "data did not match any variant of untagged enum Stored"
-    )]
     enum SnapshotData {
         Registers(Vec<(Key, Json)>),
         Versions(Mvcc),

@@ -208,12 +208,10 @@ fn upgrade_machine(plan: &mut Plan) -> Result<(), PlanError> {
 /// Reads a plan of any version. It is not validated yet.
 pub(super) fn read(text: &str) -> Result<Plan, PlanError> {
     #[derive(Deserialize)]
-    #[serde(expecting = "struct Version")]
     struct FileVersion {
         sibcheck_plan: u64,
     }
     #[derive(Deserialize)]
-    #[serde(expecting = "struct Subject")]
     struct FileSubject {
         #[serde(default, with = "by_name")]
         store: Option<Store>,
