@@ -394,7 +394,7 @@ impl<'a> LinearizationSearch<'a> {
         let words = self.used.len();
         for at in new.pending.0..new.pending.1 {
             let rank = self.pending[at as usize];
-            if rank != new.placed && !self.is_absorbed(new.state, rank) {
+            if rank != new.placed && !self.check_absorbed(new.state, rank) {
                 self.pending.push(rank);
             }
         }
@@ -404,7 +404,7 @@ impl<'a> LinearizationSearch<'a> {
             })
         {
             new.invoked += 1;
-            if !self.is_absorbed(new.state, rank) {
+            if !self.check_absorbed(new.state, rank) {
                 let place = start + self.pending[start..].partition_point(|other| *other < rank);
                 self.pending.insert(place, rank);
             }
@@ -429,7 +429,7 @@ impl<'a> LinearizationSearch<'a> {
         let at = number(self.configurations.len());
         let length = new.invoked - (new.pending.1 - new.pending.0);
         self.configurations.push(new);
-        if !self.is_dead_end(&new)
+        if !self.detect_dead_end(&new)
             && let Some(urgent) = self.pending.get(start)
         {
             self.queues[0].push((*urgent, Reverse((ExtensionStage::Urgent, at))));
@@ -441,7 +441,7 @@ impl<'a> LinearizationSearch<'a> {
     }
 
     /// Whether some pending operation can never be placed.
-    fn is_dead_end(&mut self, at: &Configuration) -> bool {
+    fn detect_dead_end(&mut self, at: &Configuration) -> bool {
         let pending = slice(&self.pending, at.pending);
         let item = |rank: &u32| self.items[*rank as usize];
         let mut compared = 0;
@@ -465,7 +465,7 @@ impl<'a> LinearizationSearch<'a> {
         is_dead_end
     }
 
-    fn is_absorbed(&mut self, state: u32, rank: u32) -> bool {
+    fn check_absorbed(&mut self, state: u32, rank: u32) -> bool {
         self.items[rank as usize].is_eager && self.step(state, rank).contains(&state)
     }
 

@@ -91,7 +91,7 @@ fn check_final_lists(
                 continue;
             };
             if operation.acknowledged().is_none() {
-                results.lacks_final_read(write);
+                results.record_missing_final_read(write);
                 continue;
             }
             let finding = CollectionFinding::Missing {

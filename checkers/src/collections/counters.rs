@@ -178,7 +178,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     if let Some((write, ..)) = acknowledged.clone().next()
         && finals.peek().is_none()
     {
-        results.lacks_final_read(*write);
+        results.record_missing_final_read(*write);
     }
     for &(op, _, sum) in finals {
         let proof = || Some(wrong_sum((op, sum), &sums, &adds));

@@ -113,7 +113,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     }
     commits::check(history, results);
     if let Some(write) = unread {
-        results.lacks_final_read(write);
+        results.record_missing_final_read(write);
     }
 }
 

@@ -246,7 +246,7 @@ impl TestResults {
     }
 
     /// Notes that nothing would have shown the loss of an acknowledged write.
-    fn lacks_final_read(&mut self, write: OpId) {
+    fn record_missing_final_read(&mut self, write: OpId) {
         let left_out = None;
         let reason = Reason::NoFinalRead { write, left_out };
         self.unknown.push(Unknown { key: None, reason });

@@ -86,7 +86,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     let acknowledged = || elements.iter().flat_map(|element| &element.acknowledged);
     match (empty, acknowledged().min()) {
         (Some(empty), _) => check_lost(&elements, empty, &unknown, results),
-        (None, Some((_, write))) => results.lacks_final_read(*write),
+        (None, Some((_, write))) => results.record_missing_final_read(*write),
         (None, None) => {}
     }
 }

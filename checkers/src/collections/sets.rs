@@ -164,7 +164,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     if let Some((_, write)) = acknowledged.next()
         && !reads.iter().any(is_final)
     {
-        results.lacks_final_read(write);
+        results.record_missing_final_read(write);
     }
 }
 

@@ -251,9 +251,9 @@ impl<'h> KeyChecker<'h> {
         self.converges(&last);
         self.tested.unread = self.unread(&last);
         if !self.tested.has_appends {
-            self.is_read_as_written();
+            self.check_read_as_written();
             self.keeps_updates(&last);
-            self.is_fresh();
+            self.check_freshness();
         }
         self.tested
     }
@@ -300,7 +300,7 @@ impl<'h> KeyChecker<'h> {
         })
     }
 
-    fn is_read_as_written(&mut self) {
+    fn check_read_as_written(&mut self) {
         for RegisterRead {
             op,
             value,
@@ -482,7 +482,7 @@ impl<'h> KeyChecker<'h> {
             .min_by_key(|loss| (loss.at, loss.by, loss.observed_by))
     }
 
-    fn is_fresh(&mut self) {
+    fn check_freshness(&mut self) {
         let by_client = self.acknowledged_by(|operation| operation.client);
         for read in self.reads.clone() {
             let own = by_client.get(&read.operation.client);

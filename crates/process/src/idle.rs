@@ -336,7 +336,7 @@ impl IdleDetector {
     }
 
     /// Whether every thread of the root process is stopped or has exited.
-    pub(super) fn is_stopped(&mut self) -> io::Result<bool> {
+    pub(super) fn poll_stopped(&mut self) -> io::Result<bool> {
         self.refresh()?;
         for tracked in &self.tracked {
             if tracked.thread.process == self.root

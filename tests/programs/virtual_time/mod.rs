@@ -590,14 +590,14 @@ os.read(0, 1)
             traced.settle();
             traced.let_drift(drift);
             // The program used its clock at the start.
-            traced.process.clock_was_used();
-            assert!(!traced.process.clock_was_used(), "twice: {use_of_clock}");
+            traced.process.take_clock_used();
+            assert!(!traced.process.take_clock_used(), "twice: {use_of_clock}");
             traced
                 .process
                 .deliver("", &mut traced.out)
                 .expect("deliver");
             let context = (use_of_clock, drift);
-            assert_eq!(traced.process.clock_was_used(), used, "{context:?}");
+            assert_eq!(traced.process.take_clock_used(), used, "{context:?}");
         }
     }
 }
@@ -628,10 +628,10 @@ sys.stdin.readline()
         };
         traced.settle();
         traced.let_drift(drift);
-        traced.process.clock_was_used();
+        traced.process.take_clock_used();
         traced.next().expect("fire");
         traced.settle();
-        assert_eq!(traced.process.clock_was_used(), used, "{wait}, {drift}");
+        assert_eq!(traced.process.take_clock_used(), used, "{wait}, {drift}");
     }
 }
 

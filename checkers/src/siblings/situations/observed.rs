@@ -60,7 +60,7 @@ impl Situations {
         }
         let mut values = WrittenValues::default();
         for write in written() {
-            let equal = values.is_of_another(&write.write().value, write.client);
+            let equal = values.note_and_detect_other_writer(&write.write().value, write.client);
             self.note(Situation::EqualValues, equal);
         }
     }
@@ -143,7 +143,7 @@ pub(crate) struct WrittenValues<'h>(HashTable<(&'h Value, u32)>);
 
 impl<'h> WrittenValues<'h> {
     /// Records a written value. True when another client wrote it first.
-    pub(crate) fn is_of_another(&mut self, value: &'h Value, client: u32) -> bool {
+    pub(crate) fn note_and_detect_other_writer(&mut self, value: &'h Value, client: u32) -> bool {
         let same = |first: &(&Value, u32)| same_value(&first.0.data, &value.data);
         let hash = |first: &(&Value, u32)| hash_of(&first.0.data);
         let first = self.0.entry(hash_of(&value.data), same, hash);

@@ -120,9 +120,9 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn clock_was_used(&mut self, node: u32) -> bool {
+    fn take_clock_used(&mut self, node: u32) -> bool {
         let process = self.members[node as usize].process.as_mut();
-        process.is_some_and(Process::clock_was_used)
+        process.is_some_and(Process::take_clock_used)
     }
 
     fn usage(&self) -> Usage {

@@ -71,7 +71,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Whether stable latencies would be wrong: the run is in lockstep, and a node may have timers on the machine's clock.
-    pub(crate) fn has_unseen_timers(&mut self) -> bool {
+    pub(crate) fn detect_unseen_timers(&mut self) -> bool {
         self.time.is_lockstep()
             && matches!(
                 self.program.dialect.model(),

@@ -512,7 +512,7 @@ fn gravest(
 /// Adds the situations that limit or extend what a run has shown.
 fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
     run.facts
-        .note(Fact::UnseenTimers, nodes.has_unseen_timers());
+        .note(Fact::UnseenTimers, nodes.detect_unseen_timers());
     run.facts.note(Fact::Oversized, run.cut_short.is_some());
 }
 

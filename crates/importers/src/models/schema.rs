@@ -175,7 +175,7 @@ impl<'d> Schema<'d> {
                 let index = |event| Raw(event).field(INDEX);
                 let only_response_has_it =
                     index(request).is_none() && response.as_deref().and_then(index).is_some();
-                numbering.is_broken_by(index(request)) || only_response_has_it
+                numbering.note_and_detect_gap(index(request)) || only_response_has_it
             }),
             paths: Vec::new(),
             numbers: HashTable::new(),

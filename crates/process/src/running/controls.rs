@@ -57,8 +57,8 @@ impl Process {
     /// Whether a traced program has used its clock since the last call in a way that a clock fault affects: it read the
     /// wall clock, or a wait with a wall-clock deadline timed out; or, while the clock drifts, it read any clock, or
     /// any wait timed out. Reads without further effect count too.
-    pub fn clock_was_used(&mut self) -> bool {
-        self.tracer.as_mut().is_some_and(Tracer::clock_was_used)
+    pub fn take_clock_used(&mut self) -> bool {
+        self.tracer.as_mut().is_some_and(Tracer::take_clock_used)
     }
 
     /// Returns when the next timer or timed wait of a traced program expires; `None` while it is paused.

@@ -37,7 +37,7 @@ pub struct Termination {
 impl Process {
     /// Kills the process group and the known descendants immediately (SIGKILL), and waits for the exit.
     pub fn kill(&mut self) -> Termination {
-        let killed = !self.has_exited();
+        let killed = !self.poll_exited();
         self.kill_all();
         Termination {
             status: self.status,
@@ -57,7 +57,7 @@ impl Process {
         // The run's time stands still meanwhile, so queued requests would be served in its future.
         self.set_instant_work(true);
         let exit_deadline = self.time().unwrap_or_default() + VIRTUAL_EXIT_TIMEOUT;
-        while !self.has_exited()
+        while !self.poll_exited()
             && now() < deadline
             && !self.interrupt.is_raised()
             && !self.ignores_end_of_input()
@@ -72,7 +72,7 @@ impl Process {
                         let _ = self.fire();
                         continue;
                     }
-                    _ if !self.has_exited() && idle => break,
+                    _ if !self.poll_exited() && idle => break,
                     _ => {}
                 }
             }
@@ -85,7 +85,7 @@ impl Process {
                     .min(MAX_SLEEP * 10),
             );
         }
-        if !self.reaped && self.has_exited() {
+        if !self.reaped && self.poll_exited() {
             self.drain_stdout(out);
         }
         self.kill()
@@ -101,7 +101,7 @@ impl Process {
     }
 
     /// Whether the process has exited. It is not reaped here, so that its pid is not reused.
-    pub(super) fn has_exited(&mut self) -> bool {
+    pub(super) fn poll_exited(&mut self) -> bool {
         if self.tracer.is_some() && !self.reaped {
             // The exit is reported to the tracer like a ptrace-stop.
             if let Err(error) = self.handle_stops() {
@@ -118,7 +118,7 @@ impl Process {
     fn await_exit(&mut self, timeout: Duration) -> bool {
         let deadline = now() + timeout;
         loop {
-            if self.has_exited() {
+            if self.poll_exited() {
                 return true;
             }
             let remaining = deadline.saturating_duration_since(now());
@@ -165,7 +165,7 @@ impl Process {
     /// Kills a traced server, and lets its launcher run until that exits.
     fn end_launcher(&mut self) {
         let deadline = now() + KILL_TIMEOUT;
-        while self.has_launcher() && !self.has_exited() && now() < deadline {
+        while self.has_launcher() && !self.poll_exited() && now() < deadline {
             if let Some(tracer) = &mut self.tracer {
                 tracer.kill_program();
             }
@@ -225,7 +225,7 @@ impl Process {
         out: &mut Vec<StdoutLine>,
     ) -> ExternalError {
         let deadline = now() + EXIT_TIMEOUT;
-        while !self.has_exited() {
+        while !self.poll_exited() {
             // It may be unable to exit before its last output is read.
             if now() > deadline || self.read(out).is_err() {
                 return ExternalError::Closed {

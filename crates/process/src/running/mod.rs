@@ -368,7 +368,7 @@ impl Process {
         while let Some(detector) = &mut self.detector
             && now() < deadline
         {
-            match detector.is_stopped() {
+            match detector.poll_stopped() {
                 Ok(false) => std::thread::sleep(MIN_SLEEP),
                 Ok(true) => break,
                 Err(source) => return Err(self.system_error("read /proc", source)),

@@ -93,7 +93,7 @@ impl Process {
     /// As [`Process::deliver`].
     pub fn collect(&mut self, out: &mut Vec<StdoutLine>) -> Result<(), ExternalError> {
         self.check_alive()?;
-        if !self.exchange(out)? && self.has_exited() {
+        if !self.exchange(out)? && self.poll_exited() {
             return Err(self.on_exit(out));
         }
         Ok(())

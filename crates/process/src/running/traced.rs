@@ -161,7 +161,7 @@ impl Process {
             if activity != Some(Activity::Busy) {
                 return Ok(activity);
             }
-            if self.tracer.as_mut().is_some_and(Tracer::has_pending_stop)
+            if self.tracer.as_mut().is_some_and(Tracer::poll_pending_stop)
                 || began.elapsed() > self.idle_timeout
             {
                 return Err(io::Error::other("a scan has found one awake"));
@@ -179,7 +179,7 @@ impl Process {
         }
         let activity = match detector.check_traced(tracer) {
             Some(activity) => activity,
-            None if tracer.has_pending_stop() => return Ok(Some(Activity::Busy)),
+            None if tracer.poll_pending_stop() => return Ok(Some(Activity::Busy)),
             None => {
                 detector.invalidate();
                 detector.check(&|thread| tracer.is_suspended(thread))?
@@ -188,7 +188,7 @@ impl Process {
         if activity == Activity::Busy {
             std::thread::yield_now();
         }
-        let has_stopped = activity == Activity::Idle && tracer.has_pending_stop();
+        let has_stopped = activity == Activity::Idle && tracer.poll_pending_stop();
         Ok(Some(if has_stopped {
             Activity::Busy
         } else {

@@ -54,7 +54,7 @@ impl Process {
             spinning = now() < spin_until;
             if spinning {
                 std::thread::yield_now();
-            } else if self.has_exited() {
+            } else if self.poll_exited() {
                 return Err(self.on_exit(out));
             } else {
                 self.sleep(backoff(last_active.elapsed()).min(left));
@@ -108,12 +108,12 @@ impl Process {
         let before = out.len();
         loop {
             // Checked first, so that any earlier output is read next.
-            let idle_indefinitely = self.is_idle_indefinitely()?;
+            let idle_indefinitely = self.poll_idle_indefinitely()?;
             self.exchange(out)?;
             if out.len() > before {
                 return Ok(WaitOutcome::Wrote);
             }
-            if self.has_exited() {
+            if self.poll_exited() {
                 return Err(self.on_exit(out));
             }
             self.check_interrupt()?;
@@ -148,7 +148,7 @@ impl Process {
     /// # Errors
     ///
     /// When `/proc` cannot be read.
-    fn is_idle_indefinitely(&mut self) -> Result<bool, ExternalError> {
+    fn poll_idle_indefinitely(&mut self) -> Result<bool, ExternalError> {
         if self.paused {
             return Ok(true);
         }

@@ -61,7 +61,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn clock_was_used(&mut self) -> bool {
+    pub(crate) fn take_clock_used(&mut self) -> bool {
         match *self {}
     }
 
@@ -221,7 +221,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn has_pending_stop(&mut self) -> bool {
+    pub(crate) fn poll_pending_stop(&mut self) -> bool {
         match *self {}
     }
 

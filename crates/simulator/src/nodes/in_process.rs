@@ -390,7 +390,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         }
     }
 
-    fn clock_was_used(&mut self, node: u32) -> bool {
+    fn take_clock_used(&mut self, node: u32) -> bool {
         std::mem::take(&mut self.nodes[node as usize].clock_used)
     }
 

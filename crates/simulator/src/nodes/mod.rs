@@ -167,7 +167,7 @@ pub trait Nodes<W: Workload = Siblings> {
     fn apply_fault(&mut self, node: u32, fault: NodeFault, out: &mut Vec<Output<Self::Message>>);
 
     /// True when a node has used its clock since the last call, in a way that a wrong clock affects.
-    fn clock_was_used(&mut self, node: u32) -> bool;
+    fn take_clock_used(&mut self, node: u32) -> bool;
 
     /// Returns what the run has cost so far. Called before every event, so O(1).
     fn usage(&self) -> Usage;

@@ -45,12 +45,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             return false;
         }
         self.cost_at_check = cost;
-        self.is_violated_for_good()
+        self.detect_final_violation()
     }
 
     /// Whether a run should end rather than begin a wait.
     pub(super) fn can_end_early(&mut self) -> bool {
-        (self.checks_early() || self.cost_at_check > 0) && self.is_violated_for_good()
+        (self.checks_early() || self.cost_at_check > 0) && self.detect_final_violation()
     }
 
     /// Whether only the verdict is wanted, or the run is slow however few events it has.
@@ -61,7 +61,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     }
 
     /// Whether the history is violated whatever later reads return.
-    pub(super) fn has_safety_violation(&mut self) -> bool {
+    pub(super) fn detect_safety_violation(&mut self) -> bool {
         !self
             .client_state
             .safety_violations(&self.history)
@@ -70,7 +70,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Whether the invariant that the plan is known for, or else any, is violated whatever follows. A plan that names its
     /// verdict may expect further violations.
-    fn is_violated_for_good(&mut self) -> bool {
+    fn detect_final_violation(&mut self) -> bool {
         if self.plan.expect.is_some() {
             return false;
         }
@@ -79,7 +79,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 .client_state
                 .safety_violations(&self.history)
                 .contains(&name.0),
-            None => self.has_safety_violation(),
+            None => self.detect_safety_violation(),
         }
     }
 }

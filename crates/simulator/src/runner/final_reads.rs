@@ -210,7 +210,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         }
         // After a long run, waiting for convergence takes even longer.
         let is_long = may_lag && self.time_limit().is_some();
-        if self.can_end_early() || is_long && self.has_safety_violation() {
+        if self.can_end_early() || is_long && self.detect_safety_violation() {
             return self.end_without_final_reads();
         }
         let grace = match &self.previous_results {

@@ -700,7 +700,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 drift_ppm,
             } => {
                 // Clears the record of clock use, since earlier uses were before this change.
-                self.nodes.clock_was_used(node);
+                self.nodes.take_clock_used(node);
                 self.apply_fault(node, NodeFault::ChangeClock { jump_ns, drift_ppm });
             }
             SimulationEvent::Leave(node) => {
@@ -773,7 +773,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         if !self.out.is_empty() {
             self.last_output = self.simulation.now();
         }
-        if self.simulation.clock_is_wrong(node) && self.nodes.clock_was_used(node) {
+        if self.simulation.clock_is_wrong(node) && self.nodes.take_clock_used(node) {
             self.simulation.note_clock_used(node);
         }
         self.note_responses(node);

@@ -196,7 +196,10 @@ impl Batch {
             self.extras
                 .add_word(*function, || Name::from(&*word.as_name()));
         }
-        if self.numbering.is_broken_by(fields.get(Column::Index)) {
+        if self
+            .numbering
+            .note_and_detect_gap(fields.get(Column::Index))
+        {
             fields.ignore(Column::Index);
         }
         // That is no name of a server, and may be the entry of a tree.

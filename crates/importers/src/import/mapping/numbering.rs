@@ -17,7 +17,7 @@ pub(crate) struct Numbering {
 
 impl Numbering {
     /// Notes the index of the next event, and returns whether the field has turned out to mean something else.
-    pub(crate) fn is_broken_by(&mut self, index: Option<Raw<'_>>) -> bool {
+    pub(crate) fn note_and_detect_gap(&mut self, index: Option<Raw<'_>>) -> bool {
         let number = index.and_then(Raw::as_u64);
         self.has_any |= index.is_some();
         self.has_gap |= number <= self.last;

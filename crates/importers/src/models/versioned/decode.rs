@@ -340,9 +340,9 @@ impl VersionedModel {
             && old.as_ref() == Some(&written)
             && event.follows(Convention::ReturnsStoredValue);
         let needs_key = expected.is_some() || if_present || written == NULL;
-        let is_rejected = self
-            .results
-            .is_rejection(event, if_absent, needs_key, old.as_ref());
+        let is_rejected =
+            self.results
+                .note_and_detect_rejection(event, if_absent, needs_key, old.as_ref());
         event.reject_if(is_rejected && !may_find_own);
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);

@@ -45,8 +45,9 @@ impl Results {
         self.has_empty && !self.has_other
     }
 
-    /// Whether the result of a write is a rejection. `old` is the value that it has found, if it returns that.
-    pub(super) fn is_rejection(
+    /// Notes the result of a write, and returns whether it is a rejection. `old` is the value that it has found, if it
+    /// returns that.
+    pub(super) fn note_and_detect_rejection(
         &mut self,
         event: &ModelEvent<'_>,
         if_absent: bool,

@@ -97,7 +97,7 @@ impl Descriptors {
     }
 
     /// Whether a descriptor that was looked up has `O_NONBLOCK`.
-    pub(super) fn is_non_blocking(&mut self, process: i32, tid: i32, number: u32) -> bool {
+    pub(super) fn query_non_blocking(&mut self, process: i32, tid: i32, number: u32) -> bool {
         let read_flag = || flags(tid, number) & libc::O_NONBLOCK != 0;
         self.entries
             .get_mut(&(process, number))

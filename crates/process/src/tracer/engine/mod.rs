@@ -342,7 +342,7 @@ impl Tracer {
             .on_idle(inputs, outputs, &self.clock, timeout_of);
         self.reset_clock_reads(outputs > 0);
         self.work.on_idle();
-        if self.sockets.has_dropped_packets() {
+        if self.sockets.take_overflow() {
             self.leaks.calls.insert(super::DROPPED_PACKETS);
         }
     }

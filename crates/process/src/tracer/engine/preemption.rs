@@ -50,7 +50,7 @@ impl Preemptions {
     }
 
     /// Counts a write, and returns whether it is the chosen one.
-    pub(super) fn is_due(&mut self) -> bool {
+    pub(super) fn count_write(&mut self) -> bool {
         let is_due = self.writes_left == 1 && !self.has_ended;
         self.writes_left = self.writes_left.saturating_sub(1);
         is_due

@@ -102,7 +102,7 @@ impl Tracer {
     }
 
     /// Whether a stop waits to be handled. True after an error, which handling stops then reports.
-    pub(crate) fn has_pending_stop(&mut self) -> bool {
+    pub(crate) fn poll_pending_stop(&mut self) -> bool {
         let Ok(stop) = self.next_stop_of_any() else {
             return true;
         };

@@ -117,7 +117,7 @@ impl Tracer {
     }
 
     /// Whether the program has used its clock since the last call.
-    pub(crate) fn clock_was_used(&mut self) -> bool {
+    pub(crate) fn take_clock_used(&mut self) -> bool {
         let drifts = self.clock.drifts();
         // All pages are queried, so that all counters are reset.
         let read = self.pages.values().map(|page| page.take_was_read(drifts));

@@ -235,7 +235,7 @@ fn typed_reply(call: Call, mut result: Json, name: &str, form: &str) -> Result<R
         _ => true,
     };
     if fits {
-        kafka::validate_offsets(call, &mut result)
+        kafka::normalize_and_validate_offsets(call, &mut result)
             .map_err(|form| format!("{name} should be {form}"))?;
         return Ok(Reply::Answered(result));
     }

@@ -78,7 +78,10 @@ fn argument(state: &RequestState<'_>) -> Option<Json> {
 /// # Errors
 ///
 /// Returns the format that the response should have.
-pub(super) fn validate_offsets(call: Call, result: &mut Json) -> Result<(), &'static str> {
+pub(super) fn normalize_and_validate_offsets(
+    call: Call,
+    result: &mut Json,
+) -> Result<(), &'static str> {
     let is_message = |message: &Json| matches!(message.as_array().map(Vec::as_slice), Some([offset, _]) if offset.is_u64());
     let is_log =
         |log: &Json| log.is_null() || log.as_array().is_some_and(|log| log.iter().all(is_message));

@@ -37,7 +37,7 @@ pub(in super::super) enum CrashPoint {
 
 impl CrashPoint {
     /// Counts a file operation, and returns whether the program crashes before it.
-    fn is_reached(&mut self, call: &Call) -> bool {
+    fn count_file_operation(&mut self, call: &Call) -> bool {
         let Self::AtFileOperation(remaining) = *self else {
             return false;
         };
@@ -81,7 +81,7 @@ impl Tracer {
         if self.rules.records_sites && !self.has_crashed() {
             self.sites.record(call, self.rules.durability);
         }
-        if self.crash_point.is_reached(call) {
+        if self.crash_point.count_file_operation(call) {
             return Some(FileFault::Crash);
         }
         self.disk_error_at(call)

@@ -218,7 +218,10 @@ fn write_or(
     call: &Call,
     otherwise: impl FnOnce(&mut Tracer) -> Decision,
 ) -> Decision {
-    if tracer.threads.len() > 1 && !tracer.work.has_begun(call.tid) && tracer.preemptions.is_due() {
+    if tracer.threads.len() > 1
+        && !tracer.work.has_begun(call.tid)
+        && tracer.preemptions.count_write()
+    {
         Ok(EntryAction::Hold(tracer.now + preemption::DURATION))
     } else if Condition::NotStdio.holds(&call.syscall) {
         otherwise(tracer)

@@ -99,7 +99,7 @@ impl Sockets {
     }
 
     /// Whether the tap has overflowed since the program was last idle.
-    pub(in super::super) fn has_dropped_packets(&mut self) -> bool {
+    pub(in super::super) fn take_overflow(&mut self) -> bool {
         std::mem::take(&mut self.has_sent)
             && self
                 .tap
@@ -143,7 +143,7 @@ impl Sockets {
     }
 
     /// Whether the socket of a call leads to the same node. Without a tap, all do.
-    pub(super) fn is_local(&mut self, call: &Call, inode: u64) -> bool {
+    pub(super) fn query_local(&mut self, call: &Call, inode: u64) -> bool {
         let query = || {
             let socket = descriptors::duplicate(call.process, call.syscall.int(0))?;
             let own = getsockname(&socket).ok()?;

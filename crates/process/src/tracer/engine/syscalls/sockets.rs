@@ -104,7 +104,7 @@ pub(super) fn send(tracer: &mut Tracer, call: &Call) -> Decision {
     let longest = tracer.rules.work_times.send;
     if longest > 0
         && let Descriptor::Socket(inode) = tracer.descriptor(call)
-        && tracer.sockets.is_local(call, inode)
+        && tracer.sockets.query_local(call, inode)
         && let Some(until) = tracer.begin_work(call.tid, longest, None)
     {
         return Ok(EntryAction::Hold(until));
@@ -159,7 +159,7 @@ fn never_blocks(tracer: &mut Tracer, call: &Call) -> bool {
     tracer.descriptor(call).is_on_disk()
         || tracer
             .descriptors
-            .is_non_blocking(call.process, call.tid, call.syscall.int(0))
+            .query_non_blocking(call.process, call.tid, call.syscall.int(0))
 }
 
 /// The timeout that an option of its socket gives a call, which then fails with this error.
