@@ -120,7 +120,8 @@ type OfNodes = (
 type OfClocks = (ClockError, DvvSet<Value>, VersionVector);
 type OfModels = (Verdict<Exchange>, CheckedHistory<Exchange>, ModelError);
 
-fn of_siblings<V: StoredValue + MaybeTombstone, S: Stamp>(_: &Sibling<V, S>, _: &Siblings<V, S>) {}
+fn sibling_types<V: StoredValue + MaybeTombstone, S: Stamp>(_: &Sibling<V, S>, _: &Siblings<V, S>) {
+}
 
 fn laws<C: contract::Clock>(script: &contract::Script) -> Result<(), contract::Counterexample> {
     let _ = (contract::ACTORS, contract::scripts());

@@ -230,7 +230,7 @@ fn a_folder_has_the_name_of_its_package() {
 }
 
 #[test]
-fn of_the_top_level_only_the_command_uses_internal_crates() {
+fn only_the_command_uses_internal_crates_at_the_top_level() {
     let is_internal = |folder: &&str| folder.starts_with("crates/");
     for (folder, below) in CRATES {
         if folder != "." && !is_internal(&folder) {

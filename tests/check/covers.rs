@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::support::{
-    TEST_NODES, empty_folder, has_virtual_time, have, namespaces, of_each, run_line,
+    TEST_NODES, empty_folder, for_each_parallel, has_virtual_time, have, namespaces, run_line,
 };
 
 const SIBCHECK: &str = env!("CARGO_BIN_EXE_sibcheck");
@@ -91,7 +91,7 @@ fn every_kind_of_subject_has_every_row_in_every_time_mode() {
         ),
     ];
     let subjects: Vec<_> = subjects.into_iter().enumerate().collect();
-    of_each(&subjects, |(at, (subject, expected))| {
+    for_each_parallel(&subjects, |(at, (subject, expected))| {
         let folder = empty_folder(&format!("covers-subject-{at}"));
         let result = result(&folder, &format!("check --seed 1 --ops 40 {subject}"), 0);
         let states = states(&result);

@@ -9,7 +9,8 @@ use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, Outcome, ProblemKind};
 
 use crate::support::{
-    CommandOutput, ROOT, TEST_NODES, empty_folder, has_virtual_time, have, of_each, run_line,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, for_each_parallel, has_virtual_time, have,
+    run_line,
 };
 
 const OWNS: &str = r"--log-agree 'owns (?<key>\S+)'";
@@ -296,7 +297,7 @@ fn the_profiles_of_the_examples_pass_and_catch_their_variants() {
         ("raft", "python3", "python/raft_mistakes.py two-votes"),
         ("dotted", "node", "javascript/dvv_store_dup_dots.js"),
     ];
-    of_each(&cases, |(name, interpreter, variant)| {
+    for_each_parallel(&cases, |(name, interpreter, variant)| {
         let folder = empty_folder(&format!("logs-{name}"));
         let check = format!(
             "check --profile {ROOT}/examples/profiles/{name}.toml --seed 1 --ops 40 --faults partition"

@@ -10,7 +10,9 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{empty_folder, has_virtual_time, of_each, python, root, run_args, search};
+use crate::support::{
+    empty_folder, for_each_parallel, has_virtual_time, python, root, run_args, search,
+};
 
 /// The report without what depends on the speed of the machine.
 fn timeless(report: &str) -> Json {
@@ -69,7 +71,7 @@ fn parts_of_a_check_make_up_the_whole() {
         ),
         ("raft", &["--store", "raft", "--runs", "7"], 0),
     ];
-    of_each(&search::sample(2, cases), |(name, flags, code)| {
+    for_each_parallel(&search::sample(2, cases), |(name, flags, code)| {
         let folder = empty_folder(&format!("parts-{name}"));
         let command = [&["check", "--seed", "3", "--shrink-for", "0s"], *flags].concat();
         is_the_same_in_parts(&folder, &command, *code);

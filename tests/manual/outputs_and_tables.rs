@@ -12,7 +12,9 @@ use sibcheck::{fuzzing::TARGETS, workloads::glossary};
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
 use sibcheck_stores::Store;
 
-use crate::support::{self, CommandOutput, blocks::compare, have, of_each, root, search, sibcheck};
+use crate::support::{
+    self, CommandOutput, blocks::compare, for_each_parallel, have, root, search, sibcheck,
+};
 
 /// A folder with the files that the commands name.
 fn folder_with_examples(number: usize) -> PathBuf {
@@ -69,7 +71,7 @@ fn outputs_are_what_is_printed() {
             marks.push((number, path.clone(), mark.to_owned(), OnceLock::new()));
         }
     }
-    of_each(&marks, |(number, _, mark, output)| {
+    for_each_parallel(&marks, |(number, _, mark, output)| {
         output.get_or_init(|| printed(mark, *number));
     });
     let mut compared = 0;

@@ -16,7 +16,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::support::{of_each, root, search};
+use crate::support::{for_each_parallel, root, search};
 
 /// Returns the number of neighbours, or 0 if the store fails the plan itself.
 fn assert_neighbours_pass(store: Store, plan: &Plan, name: &str) -> usize {
@@ -37,7 +37,7 @@ fn those_of_the_corpus() {
     let cases = corpus::find(&root().join("corpora/plans")).unwrap();
     let plans = AtomicUsize::new(0);
     let runs = AtomicUsize::new(0);
-    of_each(&cases, |case| {
+    for_each_parallel(&cases, |case| {
         let plan = Plan::read(&fs::read_to_string(&case.path).unwrap()).unwrap();
         let own = plan.store.unwrap();
         let correct = if own.bug().is_some() {
@@ -62,7 +62,7 @@ fn those_of_drawn_plans(seeds: Range<u64>) {
         "raft",
         "raft:2pc",
     ];
-    of_each(&stores, |name| {
+    for_each_parallel(&stores, |name| {
         let store: Store = name.parse().unwrap();
         for seed in seeds.clone() {
             let plan = StoreUnderTest::from(store).plan(seed, &Shape::new(store));

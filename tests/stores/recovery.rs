@@ -7,14 +7,14 @@ use std::fs;
 use serde_json::Value as Json;
 use sibcheck_stores::Store;
 
-use crate::support::{empty_folder, of_each, run_line, search};
+use crate::support::{empty_folder, for_each_parallel, run_line, search};
 
 #[test]
 fn planted_bugs_are_found_shrunk_and_replayed() {
     let is_stuck = |store: &Store| store.bug().is_some() && store.breaks().is_none();
     let stores: Vec<_> = Store::all().filter(is_stuck).collect();
     assert_eq!(stores.len(), 2);
-    of_each(&stores, |store| {
+    for_each_parallel(&stores, |store| {
         let name = store.to_string();
         let folder = empty_folder(&name.replace(':', "-"));
         let check = format!("check --store {store} --seed 1 --runs 50 --verbose");
@@ -45,7 +45,7 @@ fn planted_bugs_are_found_shrunk_and_replayed() {
 
 #[test]
 fn correct_stores_recover() {
-    of_each(
+    for_each_parallel(
         &["dotted", "dynamo", "dynamo:3-1-3", "raft", "raft:2pc"],
         |store| {
             let folder = empty_folder(&format!("recovers-{}", store.replace(':', "-")));

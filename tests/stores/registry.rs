@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 use sibcheck_reports as reports;
 use sibcheck_stores::Store;
 
-use crate::support::{bugs::measured_bugs, empty_folder, of_each, run_args, search};
+use crate::support::{bugs::measured_bugs, empty_folder, for_each_parallel, run_args, search};
 
 #[test]
 fn a_planted_bug_is_caught_saved_replayed_and_merged_under_its_name() {
@@ -30,7 +30,7 @@ fn a_planted_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         .collect();
     assert!(!bugs.is_empty());
     // Quick runs take about two. The corpus has a plan for each, which `neighbours.rs` also runs on the correct store.
-    of_each(&search::sample(bugs.len().div_ceil(2), bugs), |store| {
+    for_each_parallel(&search::sample(bugs.len().div_ceil(2), bugs), |store| {
         let name = store.to_string();
         let breaks = store.breaks().unwrap().name();
         let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));

@@ -17,7 +17,7 @@ use sibcheck_stores::Store;
 
 use crate::support::{
     bugs::{faulty, measured_bugs},
-    of_each,
+    for_each_parallel,
     runs::{Runs, checked, shrink},
     search,
 };
@@ -52,7 +52,7 @@ fn every_planted_bug_ends_in_a_few_operations() {
     let stores: Vec<_> = measured_bugs()
         .filter(|store| !store.has_registers())
         .collect();
-    of_each(&search::sample(5, stores), |&store| {
+    for_each_parallel(&search::sample(5, stores), |&store| {
         let (shrunk, invariant) = shrunk(store, store.nodes(), 0, u64::MAX);
         let run = checked(store, &shrunk.plan);
         let violates = run.violates(Some(invariant));
@@ -81,7 +81,7 @@ fn mistakes_of_leaders_end_in_ten_operations_in_the_median() {
     let stores: Vec<_> = measured_bugs()
         .filter(|store| store.has_registers())
         .collect();
-    of_each(&stores, |&store| {
+    for_each_parallel(&stores, |&store| {
         let sizes = search::seeds(0..3).map(|seed| {
             let (shrunk, _) = shrunk(store, store.nodes(), 10_000 * seed, 10_000);
             shrunk.plan.operations()

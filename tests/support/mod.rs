@@ -370,7 +370,7 @@ impl CommandOutput {
 }
 
 /// Runs a function on each item, four at a time, since tests of programs mostly wait.
-pub(crate) fn of_each<T: Sync>(all: &[T], action: impl Fn(&T) + Sync) {
+pub(crate) fn for_each_parallel<T: Sync>(all: &[T], action: impl Fn(&T) + Sync) {
     let next = AtomicUsize::new(0);
     thread::scope(|scope| {
         for _ in 0..all.len().min(4) {

@@ -11,7 +11,7 @@ use std::{
 use serde_json::{Value as Json, json};
 use sibcheck_simulator::simulation::{Purpose, Random};
 
-use crate::support::{empty_folder, of_each, run_line, search};
+use crate::support::{empty_folder, for_each_parallel, run_line, search};
 
 /// Each object, and the flags with which it is checked.
 const OBJECTS: [(&str, &str); 14] = [
@@ -230,7 +230,7 @@ fn write_layouts(folder: &Path, operations: &[[Json; 2]]) -> [&'static str; 11] 
 
 #[test]
 fn generated_histories_of_each_object() {
-    of_each(&OBJECTS, |(object, flags)| {
+    for_each_parallel(&OBJECTS, |(object, flags)| {
         let folder = empty_folder(&format!("same-verdict-{object}{flags}"));
         let mut codes = BTreeSet::new();
         for seed in 0..search::quick_or_full(6, 40) {

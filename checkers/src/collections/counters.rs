@@ -122,13 +122,13 @@ impl<'h> Bounds<'h> {
     }
 
     /// The least and the greatest sum of some of what was added by this time.
-    fn of_some(&self, end: u64) -> [Sum; 2] {
+    fn partial_sum_bounds(&self, end: u64) -> [Sum; 2] {
         [0, 1].map(|sign| self.begun[sign].by(end, true))
     }
 
     /// The same, if all must be in it that was acknowledged before `began`.
     fn with_all(&self, began: u64, end: u64) -> [Sum; 2] {
-        let [least, most] = self.of_some(end);
+        let [least, most] = self.partial_sum_bounds(end);
         [
             least + self.done[1].by(began, false),
             most + self.done[0].by(began, false),
@@ -190,7 +190,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
         .iter()
         .filter(|(_, read, _)| is_exact && !read.action.last)
     {
-        let possible = bounds.of_some(read.completed.unwrap_or(u64::MAX));
+        let possible = bounds.partial_sum_bounds(read.completed.unwrap_or(u64::MAX));
         let proof = || Some(bounds.proof(op, possible));
         results.test_many(
             Invariant::NoThinAir,
@@ -222,7 +222,7 @@ fn check_monotonic(
     let mut by_node: BTreeMap<u32, ReturnedSums> = BTreeMap::new();
     for &(op, read, sum) in reads {
         let end = read.completed.unwrap_or(u64::MAX);
-        let possible = bounds.of_some(end);
+        let possible = bounds.partial_sum_bounds(end);
         let returned = by_node.entry(read.node).or_default();
         let greatest = returned.before(read.invoked);
         let greater = greatest.filter(|(greatest, _)| only_grows && *greatest > sum);

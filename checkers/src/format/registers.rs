@@ -53,7 +53,7 @@ pub(super) struct HeaderLine {
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
-        deserialize_with = "of_registers"
+        deserialize_with = "register_claim"
     )]
     claim: Option<ByName<Claim>>,
     #[serde(default)]
@@ -66,7 +66,7 @@ pub(super) struct HeaderLine {
 }
 
 /// Accepts only the claims that registers are checked against.
-fn of_registers<'de, D: Deserializer<'de>>(source: D) -> Result<Option<ByName<Claim>>, D::Error> {
+fn register_claim<'de, D: Deserializer<'de>>(source: D) -> Result<Option<ByName<Claim>>, D::Error> {
     let claim = Option::<ByName<Claim>>::deserialize(source)?;
     match claim {
         Some(ByName(other)) if !CLAIMS.contains(&other) => Err(D::Error::custom(format!(

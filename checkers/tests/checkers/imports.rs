@@ -26,7 +26,7 @@ fn read(name: &str) -> ImportedHistory {
         .unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-fn of_registers(import: &ImportedHistory) -> &registers::RegisterHistory {
+fn register_history(import: &ImportedHistory) -> &registers::RegisterHistory {
     match &import.history {
         AnyHistory::Registers(history) => history,
         other => panic!("{other:?}"),
@@ -56,7 +56,7 @@ fn a_register_in_edn() {
     assert_eq!(import.error, None);
     assert!(has_remark(&import, "failures_say_nothing", ": 1;"));
     assert!(has_remark(&import, "skipped", "1 lines"));
-    assert_eq!(of_registers(&import).operations.len(), 4);
+    assert_eq!(register_history(&import).operations.len(), 4);
     let (outcome, sentences) = outcome(&import);
     assert_eq!(outcome, Outcome::Violated);
     assert_eq!(
@@ -71,7 +71,7 @@ fn a_register_in_edn() {
 fn keys_in_pairs_and_an_unknown_outcome() {
     let import = read("keyed.edn");
     assert!(has_remark(&import, "keyed", ""));
-    let history = of_registers(&import);
+    let history = register_history(&import);
     assert_eq!(history.keys, ["x", "y"]);
     assert_eq!(history.operations[1].status, Status::Info);
     assert_eq!(outcome(&import), (Outcome::Valid, vec![]));
@@ -92,7 +92,7 @@ fn lines_of_a_log() {
     let import = read("register.log");
     assert_eq!(import.format, Format::JepsenLog);
     assert!(has_remark(&import, "skipped", "2 lines"));
-    assert_eq!(of_registers(&import).operations.len(), 4);
+    assert_eq!(register_history(&import).operations.len(), 4);
     assert_eq!(outcome(&import), (Outcome::Valid, vec![]));
 }
 
@@ -151,7 +151,7 @@ fn a_log_that_is_cut_off_anywhere_is_not_violated() {
 fn plain_registers() {
     let import = read("registers.jsonl");
     assert_eq!(import.format, Format::Plain);
-    let history = of_registers(&import);
+    let history = register_history(&import);
     assert_eq!(history.header.origin, "a sample");
     assert_eq!(history.clients, ["c1", "c2", "7"]);
     assert_eq!(outcome(&import), (Outcome::Valid, vec![]));
@@ -379,13 +379,13 @@ fn what_is_written_reads_back() {
         "register.log",
     ] {
         let first = read(name);
-        let history = of_registers(&first);
+        let history = register_history(&first);
         let mut bytes = Vec::new();
         write_registers(history, &mut bytes).unwrap();
         let again = import(bytes.as_slice(), "again", &Options::default()).unwrap();
         assert_eq!(outcome(&first).0, outcome(&again).0, "{name}");
         let mut twice = Vec::new();
-        write_registers(of_registers(&again), &mut twice).unwrap();
+        write_registers(register_history(&again), &mut twice).unwrap();
         assert_eq!(bytes, twice, "{name}");
     }
 }

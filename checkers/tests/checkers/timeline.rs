@@ -231,7 +231,7 @@ fn very_many_operations_are_cut_and_counted() {
 
 /// Two reads return so many siblings, each with a clock of its own, and a context of all of them; only
 /// the first was written.
-fn of_many_siblings(siblings: usize) -> History {
+fn history_with_siblings(siblings: usize) -> History {
     let returned: Vec<String> = (0..siblings).map(|at| format!("v{at}=a{at}.1")).collect();
     let context: Vec<String> = (0..siblings).map(|at| format!("a{at}:1")).collect();
     let (returned, context) = (returned.join(" "), context.join(","));
@@ -244,7 +244,7 @@ fn of_many_siblings(siblings: usize) -> History {
 
 #[test]
 fn long_answers_and_contexts_are_cut_and_counted() {
-    let history = of_many_siblings(2_000);
+    let history = history_with_siblings(2_000);
     let verdict = support::verdict(&history, Claim::Eventual);
     assert_eq!(verdict.outcome, Outcome::Violated);
     let rendered = timeline_lines(&history).concat();

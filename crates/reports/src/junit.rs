@@ -63,7 +63,7 @@ impl Writer for JunitReport {
                 );
                 if !report.kept.is_empty() {
                     self.suites
-                        .push(of_items("kept cases", summary::kept(report)));
+                        .push(suite_of_items("kept cases", summary::kept(report)));
                 }
                 if let Some(signal) = report.interrupted {
                     let why = format!("interrupted by {}", signal.name());
@@ -418,7 +418,7 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
 }
 
 fn library(result: &LibraryResult, report: &Report) -> TestSuite {
-    let mut suite = of_items(&result.adapter, summary::library(result, report));
+    let mut suite = suite_of_items(&result.adapter, summary::library(result, report));
     suite.add_property(property("model", &result.contract.model));
     suite.add_properties(
         crate::library::rows(result)
@@ -429,7 +429,7 @@ fn library(result: &LibraryResult, report: &Report) -> TestSuite {
 }
 
 /// A suite with a test case for each item.
-fn of_items(name: &str, items: Vec<Item>) -> TestSuite {
+fn suite_of_items(name: &str, items: Vec<Item>) -> TestSuite {
     let mut suite = TestSuite::new(Outside(name).to_string());
     for Item {
         name,

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_results::{ReplayResult, Report, SubjectResult};
 
 /// What the report on a part of a check has besides.
-pub(super) fn of_check(report: &Report) -> Json {
+pub(super) fn check_fields(report: &Report) -> Json {
     let counted = |result: &SubjectResult| {
         json!({
             "shape": result.shape,
@@ -28,6 +28,6 @@ pub(super) fn of_check(report: &Report) -> Json {
 }
 
 /// What the report on a part of a replay has besides.
-pub(super) fn of_replay(replayed: &ReplayResult) -> Json {
+pub(super) fn replay_fields(replayed: &ReplayResult) -> Json {
     json!({"shard": replayed.shard.to_string(), "exit": replayed.exit().code()})
 }

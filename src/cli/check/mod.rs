@@ -102,7 +102,7 @@ pub(super) fn print_report(
 
 /// Writes the pages of all findings anew, now that the check as a whole is known.
 fn complete_pages(report: &Report) {
-    for (folder, text) in page::of_findings(report) {
+    for (folder, text) in page::finding_pages(report) {
         let path = folder.join(PAGE_FILE);
         if let Err(error) = files::write(&path, |out| out.write_all(text.as_bytes())) {
             let path = outside::path(&path);

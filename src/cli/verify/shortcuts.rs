@@ -40,9 +40,12 @@ impl Shortcut {
             Term::BinOp(first, BinaryOp::Alt, second) => {
                 Self::Alternative([Self::of(first)?, Self::of(second)?].into())
             }
-            Term::Obj(members) => {
-                Self::Object(members.iter().map(Self::of_member).collect::<Option<_>>()?)
-            }
+            Term::Obj(members) => Self::Object(
+                members
+                    .iter()
+                    .map(Self::member_entry)
+                    .collect::<Option<_>>()?,
+            ),
             Term::Path(outer, path) => {
                 path.0
                     .iter()
@@ -57,7 +60,7 @@ impl Shortcut {
         })
     }
 
-    fn of_member((key, value): &(Term<'_>, Option<Term<'_>>)) -> Option<(Val, Self)> {
+    fn member_entry((key, value): &(Term<'_>, Option<Term<'_>>)) -> Option<(Val, Self)> {
         let Self::Constant(key) = Self::of(key)? else {
             return None;
         };
@@ -102,7 +105,7 @@ pub(super) fn rewrite<'s>(term: &mut Term<'s>, all: &mut Vec<Shortcut>, arena: &
             branches.chain(last.as_deref_mut()).for_each(within);
         }
         Term::Obj(members) => {
-            let is_simple = |member: &_| Shortcut::of_member(member).is_some();
+            let is_simple = |member: &_| Shortcut::member_entry(member).is_some();
             let runs = members
                 .chunk_by(|one, next| is_simple(one) == is_simple(next))
                 .map(|run| {

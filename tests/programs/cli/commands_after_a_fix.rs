@@ -110,12 +110,12 @@ fn follow_program(name: &str, bug: &str, options: &str, edits: &[(&str, i32)]) {
 const FIX: (&str, i32) = (r#"sed -i 's/"[a-z]*" in sys.argv/False/g' ids.py"#, 0);
 
 #[test]
-fn of_a_node() {
+fn commands_for_a_node() {
     follow_program("fix-ids", "broken", "--nodes 2 --faults none", &[FIX]);
 }
 
 #[test]
-fn of_a_node_whose_faults_had_no_effect() {
+fn commands_for_a_node_whose_faults_had_no_effect() {
     if !have("python3") {
         return;
     }
@@ -127,13 +127,13 @@ fn of_a_node_whose_faults_had_no_effect() {
 }
 
 #[test]
-fn of_a_race_also_after_an_added_print() {
+fn commands_for_a_race_also_after_an_added_print() {
     let print = ("sed -i 's/, False$/, True/' ids.py", 1);
     follow_program("fix-race", "racy", "--nodes 1 --faults none", &[print, FIX]);
 }
 
 #[test]
-fn of_a_server() {
+fn commands_for_a_server() {
     let options = "--nodes 2 --faults none --network namespaces --time virtual --shrink-for 0s";
     if have("unshare") && run_script(Path::new("."), "unshare -rn true || exit 1").code == Some(0) {
         follow_program("fix-server", "broken", options, &[FIX]);
@@ -141,7 +141,7 @@ fn of_a_server() {
 }
 
 #[test]
-fn of_a_java_library_with_random_numbers() {
+fn commands_for_a_java_library_with_random_numbers() {
     if have("javac") {
         let folder = project("fix-java", &[("Clock.java", CLOCK_IN_JAVA)]);
         let check = "sibcheck check --library Clock.java --seed 1 --runs 100";
@@ -151,7 +151,7 @@ fn of_a_java_library_with_random_numbers() {
 }
 
 #[test]
-fn of_a_library_with_random_numbers() {
+fn commands_for_a_library_with_random_numbers() {
     for (interpreter, file, source) in [
         ("python3", "map.py", MAP_IN_PYTHON),
         ("node", "map.mjs", MAP_IN_JAVASCRIPT),
@@ -177,7 +177,7 @@ fn of_a_library_with_random_numbers() {
 }
 
 #[test]
-fn of_a_store() {
+fn commands_for_a_store() {
     let folder = project("fix-store", &[]);
     let check = "sibcheck check --store faulty:last-writer-wins --seed 1";
     let replay = &commands(&run_script(&folder, check).expect(1, &[]), &["replay "])[0];
@@ -188,7 +188,7 @@ fn of_a_store() {
 }
 
 #[test]
-fn of_a_history() {
+fn commands_for_a_history() {
     let history = |kind: &str| {
         format!(
             r#"{{"who":0,"call":{{"process":0,"f":"write","key":"x","value":2,"type":"{kind}","start":1,"end":2}}}}

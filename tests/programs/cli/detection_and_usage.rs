@@ -13,7 +13,7 @@ use std::{
 use serde_json::Value as Json;
 
 use crate::support::{
-    CHECK_NODE, CommandOutput, ROOT, TEST_NODES, have, of_each, root, run_args, search,
+    CHECK_NODE, CommandOutput, ROOT, TEST_NODES, for_each_parallel, have, root, run_args, search,
 };
 
 /// Runs `sibcheck` in an empty folder of the test's own.
@@ -47,7 +47,7 @@ fn maelstroms_workloads_are_found_out() {
         "txn-list-append",
         "txn-rw-register",
     ];
-    of_each(&search::sample(2, workloads), |workload| {
+    for_each_parallel(&search::sample(2, workloads), |workload| {
         let bin = node(&format!("workloads.py {workload}"));
         let brief = ["--nodes", "1", "--runs", "1", "--leave-out", "all"];
         let check = [&["check", "--bin", &bin][..], &brief].concat();

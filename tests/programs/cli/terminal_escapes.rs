@@ -24,7 +24,7 @@ use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Page, ReportContent};
 use sibcheck_results::{HistoryVerdicts, ImportSource, Verification, VerifyResult};
 
-use crate::support::{self, empty_folder, of_each, root, search};
+use crate::support::{self, empty_folder, for_each_parallel, root, search};
 
 /// Text that clears the screen, is green, rings the bell, reverses the direction of text, hides
 /// characters, and begins a new line.
@@ -627,7 +627,7 @@ fn nothing_that_a_program_says_acts() {
     ];
     commands.extend(behaviours.map(|behaviour| ("check", behaviour, &["--verbose"][..])));
     commands.extend(behaviours.map(|behaviour| ("conform", behaviour, &case_alone[..])));
-    of_each(&commands, |(command, behaviour, flags)| match *command {
+    for_each_parallel(&commands, |(command, behaviour, flags)| match *command {
         "check" => check(behaviour, flags),
         _ => conform(behaviour, flags),
     });

@@ -74,7 +74,7 @@ fn no_fault_changes_a_file_that_a_node_has_linked() {
         .filter(|fault| !of_disks.contains(fault))
         .collect();
     let others = others.join(",");
-    support::of_each(&[&of_disks[..], &[&others]].concat(), |faults| {
+    support::for_each_parallel(&[&of_disks[..], &[&others]].concat(), |faults| {
         // The store does not replicate, so it is correct only on one node.
         let is_survived = ["power-loss", "disk-error", "corruption"].contains(faults);
         let nodes = if is_survived { 1 } else { 3 };

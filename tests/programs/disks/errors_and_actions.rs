@@ -9,7 +9,8 @@ use serde_json::{Value as Json, json};
 use sibcheck::testing::{Check, Dialect, FaultName};
 
 use crate::support::{
-    CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, python, run_line, run_script,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, for_each_parallel, have, python, run_line,
+    run_script,
 };
 
 const PLAN: &str = "sibcheck-results/program-seed-1/plan.json";
@@ -51,7 +52,7 @@ fn each_mistake_is_found_and_its_control_passes() {
             "crashed just before write of log",
         ),
     ];
-    of_each(&cases, |(control, mistake, faults, words)| {
+    for_each_parallel(&cases, |(control, mistake, faults, words)| {
         check_failing_disk(control, faults).expect(0, &["VALID"]);
         check_failing_disk(mistake, faults).expect(1, &[words]);
     });
@@ -67,7 +68,7 @@ fn a_store_is_checked_against_what_a_failed_call_leaves_on_linux() {
         ("dsync", "denies", "of log failed with EIO"),
         ("reopens", "duplicates", "fsync of log failed with EIO"),
     ];
-    of_each(&cases, |(control, mistake, words)| {
+    for_each_parallel(&cases, |(control, mistake, words)| {
         check_failing_disk(control, "power-loss,disk-error").expect(0, &["VALID"]);
         check_failing_disk(mistake, "power-loss,disk-error").expect(1, &[words]);
     });

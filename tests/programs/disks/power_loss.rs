@@ -6,7 +6,7 @@
 use std::{fs, path::Path};
 
 use crate::support::{
-    CommandOutput, TEST_NODES, compiled, empty_folder, have, of_each, run_args, search,
+    CommandOutput, TEST_NODES, compiled, empty_folder, for_each_parallel, have, run_args, search,
 };
 
 /// Checks registers on one node with these kinds of fault and plain keys and values.
@@ -43,7 +43,7 @@ fn what_is_synced_before_it_is_acknowledged_is_not_lost() {
     if !have("python3") {
         return;
     }
-    of_each(&ways(), |(way, _)| {
+    for_each_parallel(&ways(), |(way, _)| {
         let output = check_registers(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(output.code, Some(0), "{output:?}");
     });
@@ -55,7 +55,7 @@ fn what_is_not_synced_before_it_is_acknowledged_is_lost() {
         return;
     }
     let faulty: Vec<_> = ways().into_iter().flat_map(|(_, faulty)| faulty).collect();
-    of_each(&faulty, |way| {
+    for_each_parallel(&faulty, |way| {
         let output = check_registers(way, &python(way), "power-loss", &FLAGS);
         assert_eq!(output.code, Some(1), "{output:?}");
         assert!(output.stdout.contains("n1 lost power"), "{output:?}");

@@ -20,7 +20,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::support::{have, of_each, search, sibcheck};
+use crate::support::{for_each_parallel, have, search, sibcheck};
 
 /// A node with a child in its process group, one in its own session, and an orphaned one. Each of them sleeps
 /// for an hour, with TOKEN in its command line.
@@ -78,7 +78,7 @@ impl RunEnding {
     ];
 
     /// The argument that tells the node how to behave.
-    const fn of_node(self) -> &'static str {
+    const fn node_argument(self) -> &'static str {
         match self {
             Self::Normal => "ends",
             Self::NodeFails => "fails",
@@ -118,7 +118,7 @@ fn start(folder: &PathBuf, token: &str, end: RunEnding, time: &str, seed: u64) -
     let _ = fs::remove_dir_all(folder);
     fs::create_dir_all(folder).unwrap();
     fs::write(folder.join("node.py"), NODE).unwrap();
-    let how = end.of_node();
+    let how = end.node_argument();
     let bin = format!("python3 node.py {token} {how}");
     let (ops, runs, shrink) = if end.signal().is_some() {
         ("900", "90", "3s")
@@ -198,7 +198,7 @@ fn do_runs(time: &str, first: u64, each: u64) {
         return;
     }
     let ends: Vec<(u64, RunEnding)> = (0..).zip(RunEnding::ALL).collect();
-    of_each(&ends, |&(position, end)| {
+    for_each_parallel(&ends, |&(position, end)| {
         let seeds = first + position * each..first + (position + 1) * each;
         let left: Vec<String> = seeds.flat_map(|seed| left_over(end, time, seed)).collect();
         println!(

@@ -8,7 +8,7 @@ use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::support::{have, of_each, search, sibcheck};
+use crate::support::{for_each_parallel, have, search, sibcheck};
 
 fn conform(node: &str, flags: &[&str]) -> (Option<i32>, String) {
     let root = env!("CARGO_MANIFEST_DIR");
@@ -62,7 +62,7 @@ fn correct_stores_conform_whatever_their_quirks() {
             &["--dialect", "examples/dialects/basket.toml"],
         ),
     ];
-    of_each(&search::sample(2, stores), |(name, flags)| {
+    for_each_parallel(&search::sample(2, stores), |(name, flags)| {
         let (code, report) = node(name, flags);
         assert_eq!(code, Some(0), "{name} {flags:?}: {report}");
         let all = last_line(&report);
@@ -128,7 +128,7 @@ fn wrong_stores_do_not_conform() {
             "FAIL  no write of several clients is lost",
         ),
     ];
-    of_each(&stores, |(name, flags, word)| {
+    for_each_parallel(&stores, |(name, flags, word)| {
         let (code, report) = node(name, flags);
         assert_eq!(code, Some(1), "{name} {flags:?}: {report}");
         assert!(report.contains(word), "{name}: {word:?}: {report}");
@@ -153,7 +153,7 @@ fn nodes_that_never_talk_to_each_other_are_reported() {
         ("gossip_store.py --bug cap3", &[], 0),
         (silent, &[], 0),
     ];
-    of_each(&stores, |(name, flags, times)| {
+    for_each_parallel(&stores, |(name, flags, times)| {
         let (code, report) = node(name, flags);
         let flat: Vec<_> = report.split_whitespace().collect();
         let fails = *name != silent || flags.len() > 1;
@@ -186,7 +186,7 @@ fn quirks_of_the_samples_are_notes_unless_strict() {
         ("dialects.py kv", &["--strict", "--dialect", "kv"]),
         ("../../examples/nodes/python/vc_store.py", &["--strict"]),
     ];
-    of_each(&stores, |(name, flags)| {
+    for_each_parallel(&stores, |(name, flags)| {
         let (code, report) = node(name, flags);
         assert_eq!(code, Some(0), "{name} {flags:?}: {report}");
         assert!(!report.contains("note"), "{name}: {report}");
@@ -275,7 +275,7 @@ fn what_goes_wrong_has_its_exit_code() {
             "block-buffered",
         ),
     ];
-    of_each(&mistakes, |(node, flags, code, word)| {
+    for_each_parallel(&mistakes, |(node, flags, code, word)| {
         let (found, report) = conform(node, flags);
         assert_eq!(found, Some(*code), "{node} {flags:?}: {report}");
         assert!(report.contains(word), "{word:?}: {report}");

@@ -11,7 +11,7 @@ use std::{fs, path::PathBuf};
 use serde_json::Value as Json;
 
 use crate::support::{
-    self, CommandOutput, ROOT, SHRINK_FULLY, TEST_NODES, of_each, run_args, search,
+    self, CommandOutput, ROOT, SHRINK_FULLY, TEST_NODES, for_each_parallel, run_args, search,
 };
 
 impl CommandOutput {
@@ -119,7 +119,7 @@ fn faulty_kv_stores_are_caught_by_default() {
         ("kv-alters", "--alter-clock", "clock identity (key "),
         ("kv-lies", "--refuse stale --lie", "no thin air (key "),
     ];
-    of_each(&search::sample(3, stores), |&(name, fault, word)| {
+    for_each_parallel(&search::sample(3, stores), |&(name, fault, word)| {
         let Some(bin) = node(&format!("kv_store.py {fault}")) else {
             return;
         };
@@ -145,7 +145,7 @@ fn a_put_refused_in_any_way_was_not_carried_out() {
         ("kv-rejected", "rejected"),
         ("kv-error", "error"),
     ];
-    of_each(&cases, |(name, status)| {
+    for_each_parallel(&cases, |(name, status)| {
         let Some(bin) = node(&format!("kv_store.py --refuse {status}")) else {
             return;
         };
@@ -226,7 +226,7 @@ fn faulty_mv_stores_are_caught() {
             "no lost update (key ",
         ),
     ];
-    of_each(&search::sample(2, stores), |&(name, fault, nodes, word)| {
+    for_each_parallel(&search::sample(2, stores), |&(name, fault, nodes, word)| {
         let Some(bin) = node(&format!("mv_store.py {fault}")) else {
             return;
         };
@@ -245,7 +245,7 @@ fn a_described_dialect_gives_the_history_of_the_built_in_one() {
         return;
     };
     let vc = format!("python3 {ROOT}/examples/nodes/python/vc_store.py");
-    of_each(
+    for_each_parallel(
         &[("vc", vc, "1"), ("dvv", dvv, "3")],
         |(name, bin, nodes)| {
             let run = |dialect: &str, folder: String| {
@@ -283,7 +283,7 @@ fn clocks_are_read_and_sent_back_in_the_form_of_the_node() {
         ("vc", "pair"),
         ("vc", "pairs"),
     ];
-    of_each(&forms, |&(dialect, form)| {
+    for_each_parallel(&forms, |&(dialect, form)| {
         let Some(bin) = node(&format!("clock_forms.py {dialect} {form}")) else {
             return;
         };
@@ -300,7 +300,7 @@ fn clocks_are_read_and_sent_back_in_the_form_of_the_node() {
 
 #[test]
 fn contexts_that_nobody_can_read_are_carried_back_unread() {
-    of_each(&[("vc", "1"), ("dvv", "2")], |&(dialect, nodes)| {
+    for_each_parallel(&[("vc", "1"), ("dvv", "2")], |&(dialect, nodes)| {
         let Some(bin) = node(&format!("clock_forms.py {dialect} opaque")) else {
             return;
         };

@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 use serde_json::Value as Json;
 use sibcheck_simulator::plans::{SeededChoices, Shape, generate};
 
-use crate::support::{CommandOutput, empty_folder, have, of_each, run_args, search};
+use crate::support::{CommandOutput, empty_folder, for_each_parallel, have, run_args, search};
 
 const NODE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -54,7 +54,7 @@ fn first_store(output: &CommandOutput) -> Json {
 /// Checks each program with its options, and expects an exit code and some words.
 fn expect_all(cases: &[(&str, &str, i32, &[&str])]) {
     if have("python3") {
-        of_each(cases, |(traits, options, code, words)| {
+        for_each_parallel(cases, |(traits, options, code, words)| {
             check_with_traits(traits, options).expect(*code, words);
         });
     }
@@ -591,7 +591,7 @@ fn maelstroms_options_have_their_meaning() {
     ];
     let folder = empty_folder("conventions-options");
     fs::write(folder.join("names"), "a\nb\n\n").unwrap();
-    of_each(&cases, |(traits, options, code, words)| {
+    for_each_parallel(&cases, |(traits, options, code, words)| {
         run_with_traits(
             &folder,
             &format!("test --bin NODE --seed 1 --verbose {options}"),

@@ -11,7 +11,7 @@ use std::{path::Path, process::Output};
 
 use sibcheck_driver::driver::Deviation;
 
-use crate::support::{self, empty_folder, have, lossy_text, of_each, search};
+use crate::support::{self, empty_folder, for_each_parallel, have, lossy_text, search};
 
 /// Checks a node with a quirk, in its own folder. The accepted kinds of values are not detected, since other
 /// tests cover that.
@@ -106,7 +106,7 @@ fn what_the_protocol_allows_is_no_matter() {
         ("needs-pipe", &VC),
         ("children", &VC),
     ];
-    of_each(&search::sample(2, habits), |(quirk, flags)| {
+    for_each_parallel(&search::sample(2, habits), |(quirk, flags)| {
         let report = holds(quirk, &[flags, &["--strict"][..]].concat());
         assert!(!report.contains("tolerated"), "{quirk}: {report}");
     });
@@ -135,7 +135,7 @@ fn what_can_be_understood_is_tolerated_and_counted_and_fails_when_strict() {
         ("early-talk", &THREE, Deviation::EarlyTalk),
         ("storm", &VC, Deviation::NoReceiver),
     ];
-    of_each(&habits, |(quirk, flags, deviation)| {
+    for_each_parallel(&habits, |(quirk, flags, deviation)| {
         let report = holds(quirk, &[flags, &["--verbose"][..]].concat());
         let expected = format!("{} (n1 line ", deviation.name());
         let flat = report.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -218,7 +218,7 @@ fn what_cannot_be_understood_fails_with_its_line_and_a_remedy() {
             &["none of its first 5", "block-buffered", "python3 -u"],
         ),
     ];
-    of_each(&habits, |(quirk, words)| fails(quirk, &VC, words));
+    for_each_parallel(&habits, |(quirk, words)| fails(quirk, &VC, words));
 }
 
 #[test]

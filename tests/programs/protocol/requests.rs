@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, fs};
 use serde_json::Value as Json;
 use sibcheck::workloads::Dialect;
 
-use crate::support::{ROOT, TEST_NODES, empty_folder, have, of_each, run_line, search};
+use crate::support::{ROOT, TEST_NODES, empty_folder, for_each_parallel, have, run_line, search};
 
 /// The fields of each message in a dialect's table, with whether they are required.
 fn described(dialect: &str) -> BTreeMap<String, BTreeMap<String, bool>> {
@@ -57,7 +57,7 @@ fn every_request_has_the_fields_of_its_description() {
     if !have("python3") || !have("node") {
         return;
     }
-    of_each(&search::sample(3, Dialect::all()), |dialect| {
+    for_each_parallel(&search::sample(3, Dialect::all()), |dialect| {
         let name = dialect.name();
         let folder = empty_folder(&format!("requests-{name}"));
         let log = folder.join("requests");

@@ -4,7 +4,7 @@
 
 use std::fs;
 
-use crate::support::{self, CommandOutput, have, of_each, root, run_args, sibcheck};
+use crate::support::{self, CommandOutput, for_each_parallel, have, root, run_args, sibcheck};
 
 #[test]
 fn the_shim_finds_what_its_store_loses() {
@@ -14,7 +14,7 @@ fn the_shim_finds_what_its_store_loses() {
     let shim = "python3 examples/shims/http_shim.py examples/shims/http_store.py";
     let dialect = "examples/dialects/shim.toml";
     let brief = "--seed 1 --runs 1 --leave-out all --shrink-for 1s --all-faults-at-once --faults none --ops 40";
-    of_each(&[("", 0), (" --last-writer-wins", 1)], |(store, code)| {
+    for_each_parallel(&[("", 0), (" --last-writer-wins", 1)], |(store, code)| {
         let bin = format!("{shim}{store}");
         let results = support::empty_folder(&format!("shims-shim-{code}"));
         let results = results.to_str().unwrap();
@@ -93,7 +93,7 @@ fn the_shim_before_a_redis_shows_what_it_keeps() {
         "--seed 1 --runs 8 --ops 40 --leave-out all --shrink-for 1s --faults crash --results";
     let brief: Vec<&str> = brief.split(' ').collect();
     let expected = ["ms n1 was ", "; it restarted at "];
-    of_each(&[(shim, 1), (&durable, 0)], |(bin, code)| {
+    for_each_parallel(&[(shim, 1), (&durable, 0)], |(bin, code)| {
         let results = support::empty_folder(&format!("shims-redis-{code}"));
         let check = [&["check", "--bin", bin], &dialect[..], &brief].concat();
         let output = CommandOutput::capture(sibcheck(root(), &check).arg(results));

@@ -17,8 +17,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 
 use crate::support::{
-    CommandOutput, empty_folder, have, of_each, path, run_line, search, sibcheck_as_given,
-    with_few_replicas,
+    CommandOutput, empty_folder, for_each_parallel, have, path, run_line, search,
+    sibcheck_as_given, with_few_replicas,
 };
 
 /// A clock that keeps ten entries, unless it is fixed.
@@ -128,7 +128,7 @@ fn subjects_project(name: &str) -> PathBuf {
 
 fn for_each_subject(promise: &str, test: impl Fn(&SubjectFlags, &Path) + Sync) {
     if have("python3") {
-        of_each(&SUBJECTS, |subject| {
+        for_each_parallel(&SUBJECTS, |subject| {
             test(
                 subject,
                 &subjects_project(&format!("{promise}-{}", subject.name)),

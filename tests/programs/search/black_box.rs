@@ -8,7 +8,8 @@ use std::{
 };
 
 use crate::support::{
-    CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, run_args, search, sibcheck,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, for_each_parallel, have, run_args, search,
+    sibcheck,
 };
 
 /// What the probes would find out about the served Raft store.
@@ -93,7 +94,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
         ("reconcile-one-parent", "versioned", "dominance"),
         ("wall-clock-dots", "dotted", "inferred the fault clock"),
     ];
-    of_each(&search::sample(3, cases), |(bug, control, words)| {
+    for_each_parallel(&search::sample(3, cases), |(bug, control, words)| {
         let options = "--runs 12 --ops 100 --verbose";
         fuzz(bug, &served(&format!("faulty:{bug}")), options).expect(1, &[words]);
         fuzz(&format!("{bug}-control"), &served(control), options).expect(0, &["VALID"]);
@@ -103,7 +104,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
 #[test]
 #[ignore = "long; quick: black_box::what_dynamo_offers_is_announced"]
 fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
-    of_each(
+    for_each_parallel(
         &[("dotted", false), ("dynamo", true)],
         |(store, expected)| {
             let output = fuzz(store, &served(store), "--runs 12 --ops 30 --leave-out all");
@@ -129,7 +130,7 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
         ("dynamo:3-2-2-sloppy", "claim eventual"),
         ("dotted", "claim eventual"),
     ];
-    of_each(&cases, |(store, claim)| {
+    for_each_parallel(&cases, |(store, claim)| {
         let bin = served(store);
         let options = "--nodes 5 --dialect dvv --seed 1 --faults none --for 1s --leave-out all";
         let words = ["check", "--bin", &bin].into_iter();
@@ -219,7 +220,7 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
             ("old-terms", 1, "VIOLATED"),
             ("stale-acks", 1, "VIOLATED"),
         ];
-        of_each(&cases, |(bug, code, verdict)| {
+        for_each_parallel(&cases, |(bug, code, verdict)| {
             let node = format!("python3 {TEST_NODES}/raft_without_no_op.py {bug}");
             // About one run in a hundred shows `stale-acks`.
             let options = "--runs 300 --ops 100 --dialect lin-kv --faults partition,pause,reorder";

@@ -20,7 +20,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::support::{self, have, of_each, runs};
+use crate::support::{self, for_each_parallel, have, runs};
 
 fn shape() -> Shape {
     Shape {
@@ -61,7 +61,7 @@ fn a_context_that_is_forgotten_before_its_writes_arrive_is_caught_from_every_see
         let checked_run = subject.run(&plan(seed), Purpose::Search).unwrap().run;
         checked_run.history.verdict().outcome
     };
-    of_each(&[0, 1, 77, 123_456, 900_000_001, 31, 58], |&first| {
+    for_each_parallel(&[0, 1, 77, 123_456, 900_000_001, 31, 58], |&first| {
         let forgetful = subject(first, &[]);
         let mut runs = first..first + STRATA;
         let caught = runs.any(|seed| outcome(&forgetful, seed) == Outcome::Violated);
@@ -114,7 +114,7 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
     let violated =
         |checked_run: &CheckedRun| checked_run.history.verdict().outcome == Outcome::Violated;
     let flags = ["--delete-all", "--no-deleted-leaves", "--winner-only"];
-    of_each(&flags, |flag| {
+    for_each_parallel(&flags, |flag| {
         for first in [0, 33] {
             let caught = (first..first + STRATA).any(|seed| violated(&run(&[flag], seed)));
             assert!(caught, "{flag} not in the runs from seed {first} on");

@@ -13,7 +13,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::plans::{DataKinds, SeededChoices, Shape, generate};
 
-use crate::support::{have, of_each, python, sibcheck};
+use crate::support::{for_each_parallel, have, python, sibcheck};
 
 /// Checks `tests/fixtures/nodes/picky_store.py`, which gets these flags.
 fn check_picky_store(test: &str, flags: &str, arguments: &[&str]) -> Output {
@@ -77,7 +77,7 @@ fn what_was_refused_or_cut_off_is_reported() {
     ];
     let big = [&brief[..], &["--big-values", "20000"]].concat();
     let refused = "it refused every write, the first with";
-    of_each(
+    for_each_parallel(
         &[
             (
                 "--refuse-all",
@@ -286,7 +286,7 @@ fn what_a_program_confuses_is_a_violation() {
         "--cut-keys",
         "--same-prefix",
     ];
-    of_each(&flags, |flag| {
+    for_each_parallel(&flags, |flag| {
         let name = format!("vocabulary-confused{flag}");
         let found = first_violation(&name, flag, 1..81, DataKinds::NONE);
         println!("{flag}: {found:?}");

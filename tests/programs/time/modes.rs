@@ -334,7 +334,7 @@ fn every_kind_of_runtime_passes_a_plan_with_all_faults() {
 #[ignore = "long; quick: time::modes::every_kind_of_runtime_passes_a_plan_with_all_faults"]
 fn every_kind_of_runtime_is_tested_in_virtual_time_under_all_faults() {
     let folder = empty_folder("time-runtimes");
-    support::of_each(&runtimes(&folder), |bin| {
+    support::for_each_parallel(&runtimes(&folder), |bin| {
         check_runtime(&folder, bin, 1, 2);
     });
 }

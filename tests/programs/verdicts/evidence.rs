@@ -22,8 +22,8 @@ use std::{
 };
 
 use crate::support::{
-    self, CHECK_NODE, CommandOutput, SHRINK_FULLY, TEST_NODES, empty_folder, have, of_each,
-    read_json, run_args,
+    self, CHECK_NODE, CommandOutput, SHRINK_FULLY, TEST_NODES, empty_folder, for_each_parallel,
+    have, read_json, run_args,
 };
 
 fn piped_command(folder: &Path, arguments: &[&str]) -> Command {
@@ -178,7 +178,7 @@ fn an_end_of_a_node_that_explains_a_loss_is_part_of_its_proof() {
     let brief = "--dialect vc --nodes 1 --runs 8 --ops 40 --leave-out all --shrink-for 5s --verbose --faults";
     let brief: Vec<&str> = brief.split(' ').collect();
     // A crash may be shrunk to an orderly stop, which explains the loss as well.
-    of_each(&["crash", "stop"], |fault| {
+    for_each_parallel(&["crash", "stop"], |fault| {
         let folder = empty_folder(&format!("evidence-forgets-{fault}"));
         let flags = [&brief[..], &[*fault]].concat();
         let output = check_node(&folder, "gossip_store.py", &flags);
@@ -352,7 +352,7 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
 
 #[test]
 fn what_was_interrupted_is_never_reported_as_valid() {
-    of_each(&[("-INT", 130), ("-TERM", 143)], |&(name, code)| {
+    for_each_parallel(&[("-INT", 130), ("-TERM", 143)], |&(name, code)| {
         let folder = empty_folder(&format!("evidence-interrupt{name}"));
         let child = start(
             &folder,

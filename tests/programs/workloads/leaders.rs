@@ -23,7 +23,8 @@ use sibcheck_simulator::{
 };
 
 use crate::support::{
-    CommandOutput, ROOT, TEST_NODES, empty_folder, have, of_each, python, run_args, search,
+    CommandOutput, ROOT, TEST_NODES, empty_folder, for_each_parallel, have, python, run_args,
+    search,
 };
 
 /// How many runs a default check makes before the first one with partitions.
@@ -60,7 +61,7 @@ fn classic_mistakes_are_found_in_the_first_runs() {
     if !have("python3") {
         return;
     }
-    of_each(&["early-ack", "any-vote"], |mistake| {
+    for_each_parallel(&["early-ack", "any-vote"], |mistake| {
         let found = first_violation(mistake, 1, 12);
         assert!(found.is_some(), "{mistake}");
     });
@@ -230,7 +231,7 @@ fn nodes_are_probed_with_their_peers_and_their_mistakes_are_named() {
         ("spin", "1", 0, "dialect g-set"),
         ("topology", "3", 0, "dialect broadcast"),
     ];
-    of_each(&search::sample(3, nodes), |(node, many, code, expected)| {
+    for_each_parallel(&search::sample(3, nodes), |(node, many, code, expected)| {
         let output = check_node(
             node,
             &[&["--nodes", *many, "--shrink-for", "0s"], &brief[..]].concat(),

@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{compiled, empty_folder, have, of_each, run_args, search};
+use crate::support::{compiled, empty_folder, for_each_parallel, have, run_args, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes");
 
@@ -68,7 +68,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         run_args(&folder, &[&check[..], more].concat())
     };
     let examples = search::sample(3, examples(&folder));
-    of_each(&correct(&examples), |(bin, dialect)| {
+    for_each_parallel(&correct(&examples), |(bin, dialect)| {
         let claim: &[&str] = if *dialect == "txn-rw-register" {
             &["--claim", "causal"]
         } else {
@@ -81,7 +81,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
             "{right:?}"
         );
     });
-    of_each(&examples, |(bin, dialect, mistake, invariant)| {
+    for_each_parallel(&examples, |(bin, dialect, mistake, invariant)| {
         if mistake.is_empty() {
             return;
         }
@@ -211,7 +211,7 @@ fn a_finding_is_saved_verified_and_replayed() {
 #[test]
 fn example_nodes_conform() {
     let folder = empty_folder("workloads-conform");
-    of_each(&correct(&examples(&folder)), |(bin, dialect)| {
+    for_each_parallel(&correct(&examples(&folder)), |(bin, dialect)| {
         for nodes in search::sample(2, ["1", "3"]) {
             let conform = [
                 "conform",
@@ -322,7 +322,7 @@ fn programs_with_other_words_are_checked_by_a_file() {
         ("feed", described("feed"), "1", "no lost update"),
         ("line", "./line.toml".to_owned(), "1", "no lost update"),
     ];
-    of_each(&all, |(kind, dialect, nodes, invariant)| {
+    for_each_parallel(&all, |(kind, dialect, nodes, invariant)| {
         let bin = format!("python3 {root}/tests/fixtures/nodes/other_words.py {kind}");
         let run = |command: &str, bin: &str, more: &[&str]| {
             let run = [

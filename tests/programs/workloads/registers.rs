@@ -10,7 +10,7 @@
 use std::{fs, path::Path};
 
 use crate::support::{
-    ROOT, SHRINK_FULLY, empty_folder, have, of_each, read_json, search, sibcheck,
+    ROOT, SHRINK_FULLY, empty_folder, for_each_parallel, have, read_json, search, sibcheck,
 };
 
 const PYTHON: &str = "examples/nodes/python/lin_kv.py";
@@ -39,7 +39,7 @@ fn code_and_output(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
 #[test]
 #[ignore = "long; quick: known_bugs::registers_in_javascript"]
 fn correct_stores_are_linearizable_on_one_node_and_on_three() {
-    of_each(
+    for_each_parallel(
         &[(PYTHON, "python3"), (JAVASCRIPT, "node")],
         |&(node, interpreter)| {
             if !have(interpreter) {
@@ -78,7 +78,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         (format!("{PYTHON} --stale"), "python3", "3"),
         (format!("{JAVASCRIPT} --lost-cas"), "node", "2"),
     ];
-    of_each(&search::sample(2, nodes), |(node, interpreter, many)| {
+    for_each_parallel(&search::sample(2, nodes), |(node, interpreter, many)| {
         if !have(interpreter) {
             return;
         }
@@ -142,7 +142,7 @@ fn stores_that_promise_less_are_checked_against_what_they_promise() {
         ),
     ];
     let control = ("", "eventual", "VALID (claim eventual)", "no lost update");
-    of_each(
+    for_each_parallel(
         &[vec![control], search::sample(3, cases)].concat(),
         |&(flag, claim, expected, also)| {
             if !have("python3") {

@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use crate::support::{empty_folder, have, of_each, results_in, run_args, search};
+use crate::support::{empty_folder, have, for_each_parallel, results_in, run_args, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes/python");
 
@@ -72,7 +72,7 @@ fn levels_are_found_and_required() {
         .into_iter()
         .filter(|case| is_sampled(case.0))
         .collect();
-    of_each(&cases, |(node, line, code, words)| {
+    for_each_parallel(&cases, |(node, line, code, words)| {
         let bin = format!("python3 {NODES}/{node}");
         let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
         run_args(&folder, &line).expect(*code, words);
@@ -149,7 +149,7 @@ fn mistakes_in_a_correct_node_are_named() {
         ("retry", &retry, 4, "livelock"),
     ];
     // A livelock takes long to show.
-    of_each(
+    for_each_parallel(
         search::quick_or_full(&cases[..2], &cases),
         |(name, edits, code, words)| {
             let folder = empty_folder(&format!("transactions-{name}"));

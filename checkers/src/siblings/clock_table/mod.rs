@@ -271,7 +271,7 @@ impl<'h> ClockTable<'h> {
     }
 
     /// The writes that have dots, or those that have clocks.
-    pub(crate) fn of_kind(&self, dotted: bool) -> WriteSet {
+    pub(crate) fn writes_of_kind(&self, dotted: bool) -> WriteSet {
         let of_kind = |known: &KnownVersion<'_>| known.dot.is_some() == dotted;
         let known = self.known.iter().enumerate();
         known

@@ -379,7 +379,7 @@ fn returns(provenance: &Provenance<'_>) -> Vec<u32> {
     let history = provenance.history;
     let mut returns = vec![0; history.operations.len()];
     for key in 0..number(history.keys.len()) {
-        for (_, record) in provenance.of_key(key) {
+        for (_, record) in provenance.operations_of_key(key) {
             for write in writes_in_answer(provenance, record) {
                 returns[write.at()] += 1;
             }

@@ -360,7 +360,7 @@ impl<'h> Provenance<'h> {
     }
 
     /// The operations of a key, in the order of their invocation.
-    pub(crate) fn of_key(
+    pub(crate) fn operations_of_key(
         &self,
         key: u32,
     ) -> impl ExactSizeIterator<Item = (OpId, &OpRecord)> + Clone {

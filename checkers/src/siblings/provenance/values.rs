@@ -215,7 +215,7 @@ impl<'h> WriteIndex<'h> {
     ) -> Option<ValueOrigin> {
         let found = match sibling.value.tag {
             Some(tag) => self.tagged(tag)?,
-            None => self.of_value(read.key, sibling)?,
+            None => self.write_of_value(read.key, sibling)?,
         };
         let write = found.op;
         Some(if found.key != read.key {
@@ -241,7 +241,7 @@ impl<'h> WriteIndex<'h> {
         }
     }
 
-    fn of_value(&self, key: u32, sibling: &Sibling) -> Option<WriteSummary> {
+    fn write_of_value(&self, key: u32, sibling: &Sibling) -> Option<WriteSummary> {
         let data = &sibling.value.data;
         match &self.values {
             WritesByValue::Dense(dense) => {

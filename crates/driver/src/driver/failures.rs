@@ -19,7 +19,7 @@ pub(super) struct BadLine<'a> {
 }
 
 /// A failure that quotes a line of the node's output, with what was expected and the remedy.
-pub(super) fn of_line(line: &BadLine<'_>) -> NodeFailure {
+pub(super) fn line_failure(line: &BadLine<'_>) -> NodeFailure {
     let BadLine {
         node,
         number,
@@ -38,7 +38,7 @@ pub(super) fn of_line(line: &BadLine<'_>) -> NodeFailure {
 
 /// The failure of a probed node that wrote something other than a message.
 pub(super) fn of_malformed(node: &str, malformed: &MalformedText) -> NodeFailure {
-    of_line(&BadLine {
+    line_failure(&BadLine {
         node,
         number: malformed.number,
         what: &format!("is not a message: {}", malformed.why),

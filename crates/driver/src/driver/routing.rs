@@ -455,7 +455,7 @@ impl<W: Workload> External<'_, W> {
         expected: &str,
         remedy: &str,
     ) {
-        let failure = failures::of_line(&BadLine {
+        let failure = failures::line_failure(&BadLine {
             node: self.names[node as usize].as_str(),
             number,
             what,

@@ -331,7 +331,7 @@ fn ending_of(operation: &Operation<Exchange>) -> Ending {
     } = &operation.action;
     ending.unwrap_or_else(|| match response {
         _ if operation.status == Status::Fail => Ending::Failed,
-        Some(response) => outcome::of_response(response),
+        Some(response) => outcome::response_ending(response),
         None => Ending::Unknown,
     })
 }

@@ -90,7 +90,7 @@ fn check(report: &Report) -> Json {
         .collect();
     let mut object = check_of(report, report.exit(), &stores, &libraries);
     if report.shard != Shard::WHOLE {
-        object["part"] = part::of_check(report);
+        object["part"] = part::check_fields(report);
     }
     object
 }
@@ -219,7 +219,7 @@ fn replay(replayed: &ReplayResult) -> Json {
         caveats: replayed.caveats(),
     });
     if replayed.shard != Shard::WHOLE {
-        object["part"] = part::of_replay(replayed);
+        object["part"] = part::replay_fields(replayed);
     }
     object
 }

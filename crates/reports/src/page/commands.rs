@@ -28,8 +28,8 @@ pub struct HtmlReport {
 impl Writer for HtmlReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         match content {
-            ReportContent::Check(report) => self.sections.extend(of_report(report)),
-            ReportContent::Conform(report) => self.sections.push(of_conformance(report)),
+            ReportContent::Check(report) => self.sections.extend(check_sections(report)),
+            ReportContent::Conform(report) => self.sections.push(conformance_section(report)),
             ReportContent::Replay(replayed) => {
                 for (case, result) in &replayed.cases {
                     if let Some(finding) = replayed.scripts.get(&case.path) {
@@ -69,7 +69,8 @@ impl Writer for HtmlReport {
                     }));
             }
             ReportContent::Verify(verified) => {
-                self.sections.push(of_file(verified, self.sections.len()));
+                self.sections
+                    .push(verify_section(verified, self.sections.len()));
             }
             ReportContent::Failure(failure) => self.sections.push(Section {
                 subject: String::new(),
@@ -87,7 +88,7 @@ impl Writer for HtmlReport {
 }
 
 /// The pages of a check, one for each saved finding: its proof, and the check as a whole.
-pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
+pub fn finding_pages(report: &Report) -> Vec<(std::path::PathBuf, String)> {
     let mut pages = Vec::new();
     for result in &report.subjects {
         let saved = result
@@ -104,7 +105,7 @@ pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
     pages
 }
 
-fn of_report(report: &Report) -> Vec<Section> {
+fn check_sections(report: &Report) -> Vec<Section> {
     let mut results: Vec<_> = report.subjects.iter().collect();
     // What was found comes first: a page is read from the top.
     results.order_by_key(|result| result.proof.is_none() && !result.failed());
@@ -159,7 +160,7 @@ fn add_library(sections: &mut Vec<Section>, result: &LibraryResult, report: &Rep
     });
 }
 
-fn of_file(verified: &VerifyResult, at: usize) -> Section {
+fn verify_section(verified: &VerifyResult, at: usize) -> Section {
     let file = outside::path(&verified.file).to_string();
     let verification = match &verified.verification {
         Ok(verification) => verification,
@@ -237,7 +238,7 @@ fn of_file(verified: &VerifyResult, at: usize) -> Section {
     }
 }
 
-fn of_conformance(report: &conform::ConformResult) -> Section {
+fn conformance_section(report: &conform::ConformResult) -> Section {
     let met = |result: &CaseResult| if result.is_met() { "met" } else { "NOT MET" };
     let all = report.cases.iter().all(|case| case.result.is_met());
     Section {

@@ -22,7 +22,7 @@ mod tests;
 mod timeline;
 
 #[cfg(feature = "command-line")]
-pub use commands::{HtmlReport, of_findings};
+pub use commands::{HtmlReport, finding_pages};
 pub use library::of_script;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};

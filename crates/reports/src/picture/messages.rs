@@ -96,7 +96,7 @@ pub(super) fn of<'t>(
             message.sent <= end && message.ended.unwrap_or(message.sent) >= begin
         })
         .collect();
-    let mut selected = of_steps(checked, steps, &all);
+    let mut selected = step_labels(checked, steps, &all);
     let responses = selected
         .keys()
         .map(|at| &trace.messages[*at])
@@ -194,7 +194,7 @@ fn without_ids(content: &Json) -> Json {
 }
 
 /// The requests and responses of the drawn operations by position. Requests after an operation's first have a label.
-fn of_steps(
+fn step_labels(
     checked: &dyn AnyCheckedHistory,
     steps: &Steps,
     all: &[(usize, &TraceMessage)],

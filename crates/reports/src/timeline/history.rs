@@ -20,7 +20,7 @@ pub(super) fn merge(checked: &dyn AnyCheckedHistory, traced: Vec<TimelineRow>) -
         .metadata()
         .faults
         .iter()
-        .flat_map(|fault| of_fault(fault, checked.metadata().nodes));
+        .flat_map(|fault| fault_rows(fault, checked.metadata().nodes));
     let mut placed: Vec<PlacedRow> = faults.map(|row| (first_at(&traced, row.ns), row)).collect();
     if !checked.violations().is_empty() {
         placed.extend(steps(checked, &traced));
@@ -44,7 +44,7 @@ fn first_at(rows: &[TimelineRow], ns: i64) -> usize {
 }
 
 /// The beginning and the end of a fault, unless the trace has them.
-fn of_fault(fault: &FaultRecord, nodes: &[Name]) -> Vec<TimelineRow> {
+fn fault_rows(fault: &FaultRecord, nodes: &[Name]) -> Vec<TimelineRow> {
     let name = |node: u32| nodes.get(node as usize).map_or("", Name::as_str);
     let (place, event, detail) = match &fault.kind {
         FaultKind::Partition(links) => {

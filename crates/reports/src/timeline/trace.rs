@@ -50,11 +50,11 @@ struct Label {
 /// The row of a line, if it has one.
 pub(super) fn row(line: &str, nodes: &[Name]) -> Option<TimelineRow> {
     if let Some(annotation) = Annotation::parse(line) {
-        return of_annotation(annotation);
+        return annotation_row(annotation);
     }
     let line: TraceLine<'_> = serde_json::from_str(line).ok()?;
     let (category, text) = match (line.message, line.event) {
-        (Some(message), _) => return Some(of_message(&line, message.get(), nodes)),
+        (Some(message), _) => return Some(message_row(&line, message.get(), nodes)),
         (None, "state") => (Category::Log, format!("{}: {}", line.part, line.state)),
         // The history has its size.
         (None, "clock") => return None,
@@ -65,7 +65,7 @@ pub(super) fn row(line: &str, nodes: &[Name]) -> Option<TimelineRow> {
     ))
 }
 
-fn of_annotation(
+fn annotation_row(
     Annotation {
         kind,
         ns,
@@ -90,7 +90,7 @@ fn of_annotation(
     })
 }
 
-fn of_message(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineRow {
+fn message_row(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineRow {
     let envelope = serde_json::from_str(message).unwrap_or_default();
     let (category, content) = content(message, &envelope, &line.kind);
     let is_client = |name: &str| !nodes.iter().any(|node| node == name);

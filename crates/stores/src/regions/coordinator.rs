@@ -61,7 +61,7 @@ impl Coordinator {
         takes_left_half
             .then(|| routes.ending_at(key))
             .flatten()
-            .or_else(|| routes.of_key(key))
+            .or_else(|| routes.region_of_key(key))
     }
 
     /// Sends an operation to a group. It is applied at most once.
@@ -284,7 +284,7 @@ impl Coordinator {
         let known = self
             .shared()
             .routes
-            .of_id(id)
+            .region_with_id(id)
             .filter(|region| region.can_split_at(key));
         let region = if let Some(region) = known {
             Descriptor::clone(&region)

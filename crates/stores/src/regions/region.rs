@@ -438,7 +438,7 @@ impl State {
                 .mvcc
                 .split_off(&start, !entry.safeguards.has(Safeguard::ExclusiveEnd)),
             participant: self.participant.split_off(&start),
-            sessions: self.sessions.of_clients(),
+            sessions: self.sessions.client_sessions(),
             ..Self::default()
         };
         self.children.push(Snapshot {

@@ -118,7 +118,7 @@ impl Routes {
     }
 
     /// The region of a key; `None` if this node has no replica of it yet. O(log regions).
-    pub(super) fn of_key(&self, key: &Key) -> Option<Arc<Descriptor>> {
+    pub(super) fn region_of_key(&self, key: &Key) -> Option<Arc<Descriptor>> {
         Some(self.last_up_to(Bound::Included(&position(key)))).filter(|region| region.contains(key))
     }
 
@@ -138,7 +138,7 @@ impl Routes {
     }
 
     /// The region with this id. O(regions).
-    pub(super) fn of_id(&self, id: GroupId) -> Option<Arc<Descriptor>> {
+    pub(super) fn region_with_id(&self, id: GroupId) -> Option<Arc<Descriptor>> {
         self.others
             .values()
             .chain([&self.first])

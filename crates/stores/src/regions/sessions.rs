@@ -78,7 +78,7 @@ impl Sessions {
     }
 
     /// The sessions of clients alone, for a region that is split off. A node retries a request only in the same region.
-    pub(super) fn of_clients(&self) -> Self {
+    pub(super) fn client_sessions(&self) -> Self {
         Self {
             clients: self.clients.clone(),
             evicted: self.evicted.clone(),

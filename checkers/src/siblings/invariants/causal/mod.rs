@@ -63,7 +63,7 @@ pub(super) fn causality(input: &CheckInput<'_, '_>, found: &mut Findings) {
     }
     for (number, read) in view.reads.iter().enumerate().filter(|(_, read)| read.sound) {
         for write in read.returned.iter() {
-            let coverage = checker.of_returned(write, number);
+            let coverage = checker.coverage_of_returned(write, number);
             record_coverage(view, before, read, coverage, found);
         }
     }
@@ -147,7 +147,7 @@ impl<'v, 'h> PastChecker<'v, 'h> {
                     return coverage;
                 }
                 let held = read.visible_may();
-                let past = self.pasts().of_read(slot);
+                let past = self.pasts().read_past(slot);
                 let holds = past.is_subset(held);
                 let lacked: Vec<_> = if holds {
                     Vec::new()
@@ -164,12 +164,12 @@ impl<'v, 'h> PastChecker<'v, 'h> {
     }
 
     /// Whether a read may have held all that happened before a write that it returned.
-    fn of_returned(&mut self, write: usize, read: usize) -> PastCoverage {
+    fn coverage_of_returned(&mut self, write: usize, read: usize) -> PastCoverage {
         let view = self.view;
         match self.bounds.test_write(write, read, view) {
             PastCoverage::InDoubt => {
                 let held = view.reads[read].visible_may();
-                coverage_of(self.pasts().of_write(write).is_subset(held))
+                coverage_of(self.pasts().write_past(write).is_subset(held))
             }
             coverage => coverage,
         }

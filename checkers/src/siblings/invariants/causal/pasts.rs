@@ -44,11 +44,11 @@ impl Pasts {
         pasts
     }
 
-    pub(super) fn of_write(&self, number: usize) -> &WriteSet {
+    pub(super) fn write_past(&self, number: usize) -> &WriteSet {
         &self.of_writes[number]
     }
 
-    pub(super) fn of_read(&self, number: usize) -> &WriteSet {
+    pub(super) fn read_past(&self, number: usize) -> &WriteSet {
         &self.of_reads[number]
     }
 }

@@ -259,13 +259,16 @@ fn agrees(worse: &Worse, seen: &mut SituationCounts) {
             match view.op_view_of(record).unwrap() {
                 OpView::Write(number, _) => {
                     assert!(
-                        sets.of_write(number).iter().eq(past.iter().copied()),
+                        sets.write_past(number).iter().eq(past.iter().copied()),
                         "{op}"
                     );
                     pasts[number] = past;
                 }
                 OpView::Read(number, read) => {
-                    assert!(sets.of_read(number).iter().eq(past.iter().copied()), "{op}");
+                    assert!(
+                        sets.read_past(number).iter().eq(past.iter().copied()),
+                        "{op}"
+                    );
                     if read.sound {
                         assert_eq!(coverage, expected(&past, read), "{op}");
                         seen.missing += u64::from(coverage == PastCoverage::Lacked);
@@ -275,7 +278,7 @@ fn agrees(worse: &Worse, seen: &mut SituationCounts) {
         }
         for (number, read) in view.reads.iter().enumerate().filter(|(_, read)| read.sound) {
             for write in read.returned.iter() {
-                let coverage = checker.of_returned(write, number);
+                let coverage = checker.coverage_of_returned(write, number);
                 assert_eq!(coverage, expected(&pasts[write], read), "{}", read.id);
                 seen.missing += u64::from(coverage == PastCoverage::Lacked);
             }

@@ -95,7 +95,7 @@ pub(super) fn precision(input: &CheckInput<'_, '_>, found: &mut Findings) {
     if clocks.actors() == 0 {
         return;
     }
-    let kinds = [clocks.of_kind(false), clocks.of_kind(true)];
+    let kinds = [clocks.writes_of_kind(false), clocks.writes_of_kind(true)];
     let mut candidates = Candidates::new(clocks);
     let plain = plain_writes(input, &candidates);
     let mut others = Vec::new();

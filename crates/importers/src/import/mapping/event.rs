@@ -294,7 +294,7 @@ impl RecordedEvent {
         };
         let value = fields.get(Column::Value).or(output);
         event.value = value.map(|value| value.0.into());
-        event.marks.ending_by_result = output.and_then(outcome::of_result);
+        event.marks.ending_by_result = output.and_then(outcome::result_ending);
         let is_shadowed = output.is_some() && output != value;
         // Jepsen's clients decide themselves what an error has shown.
         event.marks.is_missing =

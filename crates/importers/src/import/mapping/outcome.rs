@@ -210,7 +210,7 @@ pub(crate) fn is_error(error: Raw<'_>) -> bool {
 ///
 /// Stores that compare versions reject with the same keyword although the register holds the expected value. So in
 /// Jepsen's formats a failed precondition needs a text that speaks of the value.
-pub(crate) fn of_maelstrom(error: Raw<'_>, needs_text: bool) -> Option<Rejection> {
+pub(crate) fn maelstrom_rejection(error: Raw<'_>, needs_text: bool) -> Option<Rejection> {
     let mut items = error.items();
     let name = items.next().unwrap_or(error).as_str()?;
     match name.trim_start_matches(':') {
@@ -244,7 +244,7 @@ pub(crate) fn ending(kind: EventKind, fields: &Fields, source: CompletionSource)
         EventKind::Fail => {
             if let Some(why) = error
                 .or(fields.get(Column::Value))
-                .and_then(|error| of_maelstrom(error, is_jepsen))
+                .and_then(|error| maelstrom_rejection(error, is_jepsen))
             {
                 return Ending::Rejected(why);
             }
@@ -310,7 +310,7 @@ pub(crate) fn found_nothing(ending: Ending, fields: &Fields) -> bool {
 }
 
 /// How a write ended that returned this word, and of which nothing else tells it. A number may also be a version.
-pub(crate) fn of_result(word: Raw<'_>) -> Option<Ending> {
+pub(crate) fn result_ending(word: Raw<'_>) -> Option<Ending> {
     let word =
         Some(word).filter(|word| word.is_string() && word.0.contains(char::is_alphabetic))?;
     specific(word).or(EventKind::of(word)
@@ -320,7 +320,7 @@ pub(crate) fn of_result(word: Raw<'_>) -> Option<Ending> {
 
 /// Whether the result of a write is a word that is not understood.
 pub(crate) fn is_unknown_word(result: Raw<'_>) -> bool {
-    result.is_string() && result.0.contains(char::is_alphabetic) && of_result(result).is_none()
+    result.is_string() && result.0.contains(char::is_alphabetic) && result_ending(result).is_none()
 }
 
 /// Whether the result of a write says something that is not read: no known outcome, nor the value that was written.
@@ -328,12 +328,12 @@ pub(crate) fn is_unknown_word(result: Raw<'_>) -> bool {
 pub(crate) fn is_ignored(result: Raw<'_>, fields: &Fields, is_delete: bool) -> bool {
     !matches!(result.0, "null" | "\"\"")
         && (result.0 != "true" || is_delete)
-        && of_result(result).is_none()
+        && result_ending(result).is_none()
         && Some(result) != fields.get(Column::Value)
 }
 
 /// The ending of a response that is given as text.
-pub(crate) fn of_response(response: &str) -> Ending {
+pub(crate) fn response_ending(response: &str) -> Ending {
     ending(
         EventKind::Ok,
         &Fields::of(Raw(response)),

@@ -377,9 +377,9 @@ fn returned(function: Function, output: Raw<'_>) -> Option<Ending> {
         "409" | "412" if function == Function::CompareAndSet => Some(Ending::Unknown),
         "false" => Some(Ending::Unknown),
         _ if output.is_string() => {
-            outcome::of_result(output).or(EventKind::of(output).map(Ending::from))
+            outcome::result_ending(output).or(EventKind::of(output).map(Ending::from))
         }
-        _ => outcome::of_result(output),
+        _ => outcome::result_ending(output),
     }
 }
 

@@ -220,7 +220,7 @@ pub(crate) fn events(
     // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
     let own_output = if input.is_none() { output } else { None };
     let ending_by_result = own_output
-        .and_then(outcome::of_result)
+        .and_then(outcome::result_ending)
         .filter(|ending_by_result| {
             value.is_some() || *ending_by_result != Ending::Succeeded || !is_read()
         });

@@ -232,7 +232,8 @@ fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), LineError> {
 /// Whether a value is a word for an empty queue, such as `:exhausted`.
 fn means_empty(value: Raw<'_>) -> bool {
     value.is_string()
-        && crate::import::mapping::outcome::of_maelstrom(value, true) == Some(Rejection::Empty)
+        && crate::import::mapping::outcome::maelstrom_rejection(value, true)
+            == Some(Rejection::Empty)
 }
 
 impl Calls {

@@ -6,7 +6,7 @@
 use sibcheck_checkers::{display, raw_json::Raw};
 
 use super::absent::is_word_for_none;
-use crate::import::{OutcomeWord, mapping::outcome::of_result};
+use crate::import::{OutcomeWord, mapping::outcome::result_ending};
 
 /// Whether a result may be a found value. Those with which recorders fill an empty field are not, nor are declared outcomes
 /// and echoes of the `request`'s values.
@@ -23,7 +23,7 @@ pub(crate) fn may_be_found<'r, 'w>(
 
 /// The remark on such a result that no operation writes, unless it is -1 or a known word.
 pub(crate) fn remark_on_unwritten(result: Raw<'_>) -> Option<String> {
-    let is_open = result.0 != "-1" && of_result(result).is_none() && !is_word_for_none(result);
+    let is_open = result.0 != "-1" && result_ending(result).is_none() && !is_word_for_none(result);
     is_open.then(|| {
         format!(
             "a rejected write has found {}, which no operation writes",

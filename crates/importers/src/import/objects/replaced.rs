@@ -22,7 +22,7 @@ use super::{
 };
 use crate::import::{
     OutcomeWord, Remark,
-    mapping::{event::Function, outcome::of_result},
+    mapping::{event::Function, outcome::result_ending},
     pairing::{Operations, RecordedOperation},
 };
 
@@ -55,7 +55,7 @@ impl Replacing {
         let name = function.as_name();
         let usage = Usage {
             has_values: !matches!(field.0, "null" | "\"\"" | "true" | "false")
-                && of_result(field).is_none(),
+                && result_ending(field).is_none(),
             has_null: field.is_null(),
         };
         if let Ok(mut functions) = self.0.lock() {

@@ -12,7 +12,7 @@ use crate::{
     import::{
         OtherRoles,
         mapping::{
-            outcome::{is_false, of_result},
+            outcome::{is_false, result_ending},
             outcome_words::is_in_result,
             roles::Role,
         },
@@ -292,7 +292,7 @@ impl VersionedModel {
             && !is_yes_or_no;
         let mut open_result = request.open_result.take().unwrap_or_default();
         open_result.function = function;
-        let is_data = |own: &CanonicalValue| !is_yes_or_no && of_result(Raw(own)).is_none();
+        let is_data = |own: &CanonicalValue| !is_yes_or_no && result_ending(Raw(own)).is_none();
         if open_result.own.as_ref().is_some_and(is_data) {
             responses.has_own_values = true;
         }

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     import::{
-        mapping::{outcome::of_result, roles::Role},
+        mapping::{outcome::result_ending, roles::Role},
         objects::rejections::{may_be_found, remark_on_unwritten},
     },
     models::{
@@ -64,7 +64,7 @@ impl VersionedModel {
         if_absent: bool,
     ) -> Option<CanonicalValue> {
         let result = unwrapped(result, event);
-        if matches!(result.0, "true" | "false") || of_result(result).is_some() {
+        if matches!(result.0, "true" | "false") || result_ending(result).is_some() {
             return None;
         }
         // Only the outcome of a put if absent depends on it.

@@ -22,7 +22,7 @@ fn yes_or_no(arises: bool, flag: fn(bool) -> Flag, assumed: bool) -> Vec<Alterna
 }
 
 /// Those of some other roles that could reverse the verdict.
-fn of_roles<'r>(
+fn role_alternatives<'r>(
     reading: &Reading<'_>,
     all: impl Iterator<Item = &'r OtherRoles>,
 ) -> Vec<Alternatives> {
@@ -99,7 +99,7 @@ pub(super) fn unknown_words(reading: &Reading<'_>) -> Vec<Alternatives> {
     let wants_errors = !reading.is_violated() && reading.options.filter.is_none();
     let remarks = reading.remarks();
     let remarks = remarks.filter(|remark| wants_errors || remark.kind == Remark::UNKNOWN_RESULT);
-    let mut all = of_roles(
+    let mut all = role_alternatives(
         reading,
         remarks.filter_map(|remark| remark.other_roles.as_ref()),
     );
@@ -173,7 +173,7 @@ pub(super) fn two_meanings(reading: &Reading<'_>) -> Vec<Alternatives> {
     let Some((_, result)) = &reading.model else {
         return Vec::new();
     };
-    let mut all = of_roles(reading, result.other_roles.iter());
+    let mut all = role_alternatives(reading, result.other_roles.iter());
     if let Some(hash) = result.possible_hash.clone()
         && reading.is_violated()
     {
