@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 use crate::{
     compiled::{AdapterCall, Argument, CompiledScript, ReportedStep, ResultUse},
     contract::{MAX_REPLICAS, Model},
-    models::{TEMPORARY, live_of, name, output_of, shared_of},
+    models::{TEMPORARY, live_of, name, output_of, shared_variable},
     script::{Action, Context, Script},
 };
 
@@ -27,7 +27,7 @@ pub(crate) fn shortened(text: &str) -> String {
 /// The step that has set a variable, unless that holds a replica or is temporary.
 fn step_of(variable: usize) -> Option<usize> {
     let first = if variable > TEMPORARY {
-        shared_of(0)
+        shared_variable(0)
     } else {
         MAX_REPLICAS
     };

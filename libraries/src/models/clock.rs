@@ -11,8 +11,8 @@ use std::{
 use serde_json::Map;
 
 use super::{
-    COMPARED, Emitter, Events, Oracle, TEMPORARY, WATCHED, causal_order, live_of, output_of,
-    shared_of,
+    COMPARED, Emitter, Events, MAX_WATCHED_OBJECTS, Oracle, TEMPORARY, causal_order, live_of,
+    output_of, shared_variable,
 };
 use crate::{
     assertion::{Assertion, CLOCK_HASH, Law, Prediction, order_word},
@@ -258,8 +258,12 @@ impl Clocks {
                 let source = other - output_of(0);
                 self.shared.retain(|earlier| *earlier != source);
                 self.shared.push(source);
-                out.store(shared_of(source), "copy", vec![Argument::Variable(other)]);
-                shared_of(source)
+                out.store(
+                    shared_variable(source),
+                    "copy",
+                    vec![Argument::Variable(other)],
+                );
+                shared_variable(source)
             }
         }
     }
@@ -273,8 +277,15 @@ impl Clocks {
             .map(|(peer, step)| (*step, live_of(*peer)))
             .collect();
         peers.sort_unstable();
-        let shared = self.shared.iter().map(|step| (*step, shared_of(*step)));
-        let watched = if out.compiled.is_sparse { 1 } else { WATCHED };
+        let shared = self
+            .shared
+            .iter()
+            .map(|step| (*step, shared_variable(*step)));
+        let watched = if out.compiled.is_sparse {
+            1
+        } else {
+            MAX_WATCHED_OBJECTS
+        };
         for (step, variable) in peers
             .into_iter()
             .rev()

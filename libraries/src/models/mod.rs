@@ -27,13 +27,13 @@ pub(crate) const fn output_of(step: usize) -> Variable {
 }
 
 /// The variable with the object of a step that the library gets, as opposed to the copy in [`output_of`].
-pub(crate) const fn shared_of(step: usize) -> Variable {
+pub(crate) const fn shared_variable(step: usize) -> Variable {
     TEMPORARY + 1 + step
 }
 
 /// The variable with the clock that an actor changes in place.
 pub(crate) const fn live_of(actor: usize) -> Variable {
-    shared_of(MAX_STEPS) + actor
+    shared_variable(MAX_STEPS) + actor
 }
 
 /// The first names under `names = "any"`. The others are addresses.
@@ -71,7 +71,7 @@ fn causal_order(a: &[u64], b: &[u64]) -> Option<Ordering> {
 const COMPARED: usize = 12;
 
 /// After each call, this many of the latest objects of each sort that the library has had are checked for changes.
-const WATCHED: usize = 3;
+const MAX_WATCHED_OBJECTS: usize = 3;
 
 /// The law on which the detection of changed objects rests.
 pub(crate) const REFLEXIVITY: Law = (

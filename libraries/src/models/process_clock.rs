@@ -6,7 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{COMPARED, Emitter, Events, Oracle, WATCHED, causal_order, output_of, shared_of};
+use super::{
+    COMPARED, Emitter, Events, MAX_WATCHED_OBJECTS, Oracle, causal_order, output_of,
+    shared_variable,
+};
 use crate::{
     assertion::{Law, Prediction, order_word},
     compiled::{Argument, ResultUse},
@@ -86,7 +89,7 @@ impl ProcessClocks {
             Action::Update { n, .. } => {
                 let clock = self.prepare(replica, out);
                 for _ in 0..=*n {
-                    out.store(shared_of(out.step), "tick", vec![clock.clone()]);
+                    out.store(shared_variable(out.step), "tick", vec![clock.clone()]);
                 }
                 self.add_event(replica, n + 1, None, out)
             }
@@ -108,7 +111,7 @@ impl ProcessClocks {
                     ResultUse::Discard,
                     vec![clock.clone(), Argument::value(*events)],
                 );
-                out.store(shared_of(out.step), "tick", vec![clock]);
+                out.store(shared_variable(out.step), "tick", vec![clock]);
                 self.nodes.get_mut(&replica)?.past.is_advanced = true;
                 self.add_event(replica, events + 1, None, out)
             }
@@ -150,7 +153,7 @@ impl ProcessClocks {
         let theirs = *self.stamps.get(&source)?;
         let clock = self.prepare(replica, out);
         let stamp = if out.contract.shares_objects() {
-            Argument::Variable(shared_of(source))
+            Argument::Variable(shared_variable(source))
         } else {
             out.import(source)
         };
@@ -169,7 +172,7 @@ impl ProcessClocks {
             self.watch(Some(source), "receive", out);
             return Some(());
         }
-        out.store(shared_of(out.step), "receive", vec![clock, stamp]);
+        out.store(shared_variable(out.step), "receive", vec![clock, stamp]);
         self.add_event(replica, 1, Some(source), out)
     }
 
@@ -180,11 +183,11 @@ impl ProcessClocks {
             .keys()
             .copied()
             .rev()
-            .take(WATCHED)
+            .take(MAX_WATCHED_OBJECTS)
             .filter(|step| Some(*step) != source);
         for step in source.into_iter().chain(latest) {
             if out.contract.shares_objects() {
-                out.assert_unchanged(shared_of(step), step, "stamp", function);
+                out.assert_unchanged(shared_variable(step), step, "stamp", function);
             }
         }
     }
@@ -203,7 +206,7 @@ impl ProcessClocks {
         node.past.wall_time = node.past.wall_time.max(node.wall_time);
         let past = node.past;
         let previous = node.latest.replace(new);
-        let stamp = out.snapshot(shared_of(new));
+        let stamp = out.snapshot(shared_variable(new));
         self.watch(
             source,
             if source.is_some() { "receive" } else { "tick" },

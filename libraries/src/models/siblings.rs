@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, rc::Rc};
 
 use serde_json::{Value as Json, json};
 
-use super::{Emitter, Oracle, TEMPORARY, WATCHED, name, output_of, shared_of};
+use super::{Emitter, MAX_WATCHED_OBJECTS, Oracle, TEMPORARY, name, output_of, shared_variable};
 use crate::{
     assertion::{Law, Prediction},
     compiled::{Argument, ResultUse},
@@ -62,16 +62,16 @@ type ReplicaKnowledge = [Knowledge; MAX_KEYS];
 pub(super) struct SiblingOracle {
     replicas: BTreeMap<usize, ReplicaKnowledge>,
     /// The steps that took a state or a context, with what their replica knew.
-    taken: BTreeMap<usize, (ScriptStep, ReplicaKnowledge)>,
+    snapshots: BTreeMap<usize, (ScriptStep, ReplicaKnowledge)>,
     /// The name and the writes of each key in use.
     keys: BTreeMap<usize, (Argument, Rc<Vec<SiblingWrite>>)>,
     values: BTreeMap<usize, Rc<Json>>,
     /// The writes whose values are new strings, by which their clocks can be asked for.
-    distinct: StepSet,
+    unique_writes: StepSet,
     /// The writes whose clocks have been asked for.
     with_clocks: StepSet,
     /// For each key, the last write of each client.
-    clients: [Vec<usize>; MAX_KEYS],
+    last_write_by_client: [Vec<usize>; MAX_KEYS],
 }
 
 impl Oracle for SiblingOracle {
@@ -88,17 +88,17 @@ impl Oracle for SiblingOracle {
                 } else {
                     "context"
                 };
-                self.take(function, step.replica, step.key, out)?;
-                self.taken
+                self.emit_snapshot(function, step.replica, step.key, out)?;
+                self.snapshots
                     .insert(out.step, (step.clone(), self.state(step.replica)));
                 return Some(());
             }
             Action::Merge(peer) => {
-                let state = self.take("state", *peer, step.key, out)?;
+                let state = self.emit_snapshot("state", *peer, step.key, out)?;
                 self.merge(step, state, &self.state(*peer), out);
             }
             Action::Deliver(source) => {
-                let (_, theirs) = self.taken_at(*source, &Action::Export, step.key)?;
+                let (_, theirs) = self.snapshot_at(*source, &Action::Export, step.key)?;
                 self.merge(step, out.import(*source), &theirs, out);
             }
             Action::Reload => out.reload(step.replica)?,
@@ -144,7 +144,7 @@ impl SiblingOracle {
     }
 
     /// Calls `state` or `context`.
-    fn take(
+    fn emit_snapshot(
         &mut self,
         function: &str,
         replica: usize,
@@ -160,13 +160,13 @@ impl SiblingOracle {
     }
 
     /// The replica and the state of a step, if that did this for this key.
-    fn taken_at(
+    fn snapshot_at(
         &self,
         source: usize,
         action: &Action,
         key: usize,
     ) -> Option<(usize, ReplicaKnowledge)> {
-        let (step, state) = self.taken.get(&source)?;
+        let (step, state) = self.snapshots.get(&source)?;
         (step.action == *action && step.key == key).then_some((step.replica, *state))
     }
 
@@ -191,36 +191,36 @@ impl SiblingOracle {
         let Knowledge { seen, superseded } = self.state(step.replica)[step.key];
         let latest = |steps: StepSet| {
             let mut all: Vec<_> = steps.iter().collect();
-            all.split_off(all.len().saturating_sub(WATCHED))
+            all.split_off(all.len().saturating_sub(MAX_WATCHED_OBJECTS))
         };
         let compare = |out: &mut Emitter<'_>, [a, b]: [usize; 2], order, law| {
-            let clocks = [a, b].map(|write| Argument::Variable(shared_of(write)));
+            let clocks = [a, b].map(|write| Argument::Variable(shared_variable(write)));
             out.assert(
                 "compare",
                 clocks.into(),
                 Prediction::Order(order, law).into(),
             );
         };
-        let siblings = latest((self.distinct & seen) - superseded);
+        let siblings = latest((self.unique_writes & seen) - superseded);
         for (at, write) in siblings.iter().enumerate() {
             let arguments = vec![
                 Argument::Variable(step.replica),
                 self.key(step.key),
                 argument(&self.values[write]),
             ];
-            let clock = out.store(shared_of(*write), "clock_of", arguments);
-            out.store(shared_of(*write), "copy", vec![clock]);
+            let clock = out.store(shared_variable(*write), "clock_of", arguments);
+            out.store(shared_variable(*write), "copy", vec![clock]);
             self.with_clocks |= StepSet::of(*write);
             for earlier in &siblings[..at] {
                 compare(out, [*write, *earlier], "concurrent", &ANTICHAIN);
             }
         }
-        let own = self
+        let last_write = self
             .keys
             .get(&step.key)
             .and_then(|(_, writes)| writes.last());
-        if let Some(write) =
-            own.filter(|write| siblings.last() == Some(&write.step) && write.step == out.step)
+        if let Some(write) = last_write
+            .filter(|write| siblings.last() == Some(&write.step) && write.step == out.step)
         {
             for old in latest(self.with_clocks & write.covered) {
                 compare(out, [write.step, old], "after", &DOMINANCE);
@@ -237,15 +237,15 @@ impl SiblingOracle {
         contexts: Contexts,
     ) -> Option<Vec<usize>> {
         let is_usable = |at: &usize| {
-            let taken = self.taken_at(*at, &Action::Context, step.key);
-            taken.is_some_and(|(origin, _)| origin == step.replica || contexts == Contexts::Any)
+            let snapshot = self.snapshot_at(*at, &Action::Context, step.key);
+            snapshot.is_some_and(|(origin, _)| origin == step.replica || contexts == Contexts::Any)
         };
         let count = if function == "reconcile" {
             usize::MAX
         } else {
             1
         };
-        let later = self.taken.range(source..).map(|(at, _)| *at);
+        let later = self.snapshots.range(source..).map(|(at, _)| *at);
         is_usable(&source).then(|| later.filter(is_usable).take(count).collect())
     }
 
@@ -265,7 +265,7 @@ impl SiblingOracle {
             Context::Current => {
                 covered = self.state(*replica)[*key].seen;
                 variables.extend(
-                    self.take("context", *replica, *key, out)
+                    self.emit_snapshot("context", *replica, *key, out)
                         .map(|_| output_of(out.step)),
                 );
             }
@@ -275,10 +275,10 @@ impl SiblingOracle {
             Context::Blind => {}
             Context::Of(source) => {
                 for source in self.sources(step, function, source, contract.contexts)? {
-                    covered |= self.taken[&source].1[*key].seen;
+                    covered |= self.snapshots[&source].1[*key].seen;
                     let variable = match function {
                         _ if contract.shares_objects() => output_of(source),
-                        "reconcile" => shared_of(source),
+                        "reconcile" => shared_variable(source),
                         _ => TEMPORARY,
                     };
                     if !contract.shares_objects() {
@@ -332,7 +332,7 @@ impl SiblingOracle {
             arguments.push(argument(value));
             self.values.insert(write, Rc::clone(value));
             if n < FIRST_UNUSUAL_VALUE {
-                self.distinct |= StepSet::of(write);
+                self.unique_writes |= StepSet::of(write);
             }
         } else {
             ours.superseded |= StepSet::of(write);
@@ -345,13 +345,13 @@ impl SiblingOracle {
         arguments.push(context);
         if contract.client_names {
             // Clocks with an entry for each client rely on clients that have read their own writes.
-            let clients = &mut self.clients[*key];
-            let client = clients
+            let last_writes = &mut self.last_write_by_client[*key];
+            let client = last_writes
                 .iter()
                 .position(|last| covered.contains(*last))
-                .unwrap_or(clients.len());
-            clients.resize(clients.len().max(client + 1), write);
-            clients[client] = write;
+                .unwrap_or(last_writes.len());
+            last_writes.resize(last_writes.len().max(client + 1), write);
+            last_writes[client] = write;
             arguments.push(Argument::Text(name('c', client)));
         }
         out.call(function, ResultUse::Discard, arguments);
