@@ -56,7 +56,7 @@ impl<A: Object> ByClaim<A> {
     /// The overall outcome, for scripts: `Valid` if any claim holds, else `Violated` if the one against which such histories
     /// are usually checked is.
     pub fn outcome(&self) -> Outcome {
-        let of_usual = |verdict: &&Verdict<A>| verdict.claim == A::USUAL_CLAIM;
+        let of_usual = |verdict: &&Verdict<A>| verdict.claim == A::DEFAULT_CLAIM;
         // Some objects can have one claim only.
         let usual = self.0.iter().find(of_usual).or(self.0.first());
         if !self.holding().is_empty() {

@@ -57,7 +57,7 @@ pub trait Object: Checkable {
     const INVARIANTS: &'static [Invariant];
 
     /// The claim against which a history is checked if it names none.
-    const USUAL_CLAIM: Claim = Claim::Eventual;
+    const DEFAULT_CLAIM: Claim = Claim::Eventual;
 
     /// The facts about the object of a history. They depend on the history where one type stands for several objects.
     fn info(history: &History<Self>) -> ObjectInfo;

@@ -23,7 +23,7 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 
 use super::{
-    Call, CollectionFinding, CollectionHistory, CollectionOperation, TestResults, field, fields,
+    Call, CollectionFinding, CollectionHistory, CollectionOperation, VerdictBuilder, field, fields,
     items, tries::Tries,
 };
 use crate::{claim::Claim, history::OpId, verdict::Invariant};
@@ -31,7 +31,7 @@ use crate::{claim::Claim, history::OpId, verdict::Invariant};
 /// The requests to commit, by log and offset.
 type Commits<'h> = HashMap<(&'h str, u64), Tries, FxBuildHasher>;
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     let committed = committed(history);
     check_lists(history, &committed, results);
     check_final_lists(history, &committed, results);
@@ -39,7 +39,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
 
 /// Turns the final lists into ordinary ones, as Maelstrom has them. Returns whether they showed a lost commit.
 pub fn excuse_lost_commits(history: &mut CollectionHistory) -> bool {
-    let mut results = TestResults::new(Claim::Eventual.into());
+    let mut results = VerdictBuilder::new(Claim::Eventual.into());
     check_final_lists(history, &committed(history), &mut results);
     for operation in &mut history.operations {
         operation.action.last &= operation.action.call != Call::ListCommittedOffsets;
@@ -61,7 +61,7 @@ fn sources<'c>(
 fn check_final_lists(
     history: &CollectionHistory,
     committed: &Commits<'_>,
-    results: &mut TestResults,
+    results: &mut VerdictBuilder,
 ) {
     let is_per_node = !results.has_regular_reads();
     let mut acknowledged: BTreeMap<(Option<u32>, &str), CommittedOffsets> = BTreeMap::new();
@@ -99,7 +99,7 @@ fn check_final_lists(
                 write,
                 seen_by: None,
             };
-            results.test(
+            results.record_check(
                 Invariant::CommittedOffsets,
                 (listed < required).then(|| (vec![write, op], finding)),
             );
@@ -123,7 +123,7 @@ fn committed(history: &CollectionHistory) -> Commits<'_> {
 
 /// Only committed offsets are returned, and they do not go back at a node: once it has returned an offset, it returns a
 /// smaller one only if somebody has committed that since.
-fn check_lists(history: &CollectionHistory, committed: &Commits<'_>, results: &mut TestResults) {
+fn check_lists(history: &CollectionHistory, committed: &Commits<'_>, results: &mut VerdictBuilder) {
     let mut listed: BTreeMap<(u32, &str), CommittedOffsets> = BTreeMap::new();
     for (op, operation) in history.numbered() {
         let action = &operation.action;
@@ -159,7 +159,7 @@ fn check_lists(history: &CollectionHistory, committed: &Commits<'_>, results: &m
                 broken = broken.or(Some((vec![earlier, op], finding)));
             }
             listed.push(op, operation, offset);
-            results.test(Invariant::CommittedOffsets, broken);
+            results.record_check(Invariant::CommittedOffsets, broken);
         }
     }
 }

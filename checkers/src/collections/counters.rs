@@ -18,7 +18,7 @@ use std::{
 };
 
 use super::{
-    Call, CollectionFinding, CollectionHistory, CollectionOperation, Model, TestResults, whole,
+    Call, CollectionFinding, CollectionHistory, CollectionOperation, Model, VerdictBuilder, whole,
 };
 use crate::{
     history::{Data, OpId, Status},
@@ -146,7 +146,7 @@ fn is_out(sum: Sum, [least, most]: [Sum; 2]) -> bool {
     !(least..=most).contains(&sum)
 }
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     let numbered = |call: Call, of: fn(&CollectionOperation) -> &Data| {
         let operations = history.numbered();
         let operations = operations.filter(move |(_, operation)| operation.action.call == call);
@@ -182,7 +182,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     }
     for &(op, _, sum) in finals {
         let proof = || Some(wrong_sum((op, sum), &sums, &adds));
-        results.test_many(Invariant::ExactSum, (1, u64::from(!sums.has(sum))), proof);
+        results.record_checks(Invariant::ExactSum, (1, u64::from(!sums.has(sum))), proof);
     }
     let bounds = Bounds::of(&adds);
     let is_exact = !results.found.contains_key(&(Invariant::ExactSum, 0));
@@ -192,7 +192,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
     {
         let possible = bounds.partial_sum_bounds(read.completed.unwrap_or(u64::MAX));
         let proof = || Some(bounds.proof(op, possible));
-        results.test_many(
+        results.record_checks(
             Invariant::NoThinAir,
             (1, is_out(sum, possible).into()),
             proof,
@@ -203,7 +203,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
             let possible = bounds.with_all(read.invoked, read.completed.unwrap_or(u64::MAX));
             let broken = u64::from(is_out(sum, possible));
             let proof = || Some(bounds.proof(op, possible));
-            results.test_many(Invariant::RegularReads, (1, broken), proof);
+            results.record_checks(Invariant::RegularReads, (1, broken), proof);
         }
     }
     if results.promise.replica_monotonic {
@@ -216,7 +216,7 @@ fn check_monotonic(
     history: &CollectionHistory,
     reads: &[OperationWithNumber<'_>],
     bounds: &Bounds<'_>,
-    results: &mut TestResults,
+    results: &mut VerdictBuilder,
 ) {
     let only_grows = history.tables.model == Model::GCounter;
     let mut by_node: BTreeMap<u32, ReturnedSums> = BTreeMap::new();
@@ -229,7 +229,7 @@ fn check_monotonic(
         returned.in_flight.push(Reverse((end, sum, op)));
         let is_out = is_out(sum, possible);
         let broken = u64::from(is_out || greater.is_some());
-        results.test_many(Invariant::ReplicaMonotonicity, (1, broken), || {
+        results.record_checks(Invariant::ReplicaMonotonicity, (1, broken), || {
             Some(match greater {
                 Some((_, earlier)) if !is_out => (
                     vec![earlier, op],

@@ -2,10 +2,10 @@
 //!
 //! The order of fields does not matter, nor whether a whole number is written as 1 or as 1.0.
 
-use super::{Call, CollectionFinding, CollectionHistory, TestResults};
+use super::{Call, CollectionFinding, CollectionHistory, VerdictBuilder};
 use crate::{history::Status, numbers::make_numbers_exact, verdict::Invariant};
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     for (op, operation) in history.numbered() {
         let action = &operation.action;
         if operation.status != Status::Ok || action.call != Call::Echo {
@@ -20,6 +20,6 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
             request != response
         };
         let broken = altered.then(|| (vec![op], CollectionFinding::Altered { op }));
-        results.test(Invariant::NoThinAir, broken);
+        results.record_check(Invariant::NoThinAir, broken);
     }
 }

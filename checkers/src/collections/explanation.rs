@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use super::{
     Action, Call, CollectionHistory, CollectionVerdict, CollectionViolation, Figures, HistoryError,
     Model,
-    findings::{describe, final_prefix},
+    finding_text::{describe, final_prefix},
     sets,
 };
 use crate::{
@@ -22,9 +22,9 @@ use crate::{
 /// Requests that were answered.
 pub const ANSWERED: &str = "answered requests";
 /// Reads that returned something.
-pub const RETURNED: &str = "reads that returned something";
+pub const NONEMPTY_READS: &str = "reads that returned something";
 /// Reads at a different node than the last acknowledged write before them.
-pub const ELSEWHERE: &str = "reads at another node than the last write before them";
+pub const CROSS_NODE_READS: &str = "reads at another node than the last write before them";
 
 impl Object for Action {
     type Error = HistoryError;
@@ -71,7 +71,7 @@ impl Object for Action {
     }
 
     fn explain(history: &CollectionHistory, violation: &CollectionViolation) -> Explanation {
-        super::findings::explain(history, violation)
+        super::finding_text::explain(history, violation)
     }
 
     fn describe(history: &CollectionHistory, op: OpId) -> String {
@@ -187,8 +187,8 @@ impl Object for Action {
         }
         vec![
             (ANSWERED, answered),
-            (RETURNED, returned),
-            (ELSEWHERE, elsewhere),
+            (NONEMPTY_READS, returned),
+            (CROSS_NODE_READS, elsewhere),
         ]
     }
 

@@ -22,8 +22,8 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::{
-    Call, CollectionHistory, CollectionOperation, TestResults, commits,
-    log::{Coverage, FinalPolls, InvariantTests, Log, Messages},
+    Call, CollectionHistory, CollectionOperation, VerdictBuilder, commits,
+    single_log::{Coverage, FinalPolls, InvariantTests, Log, Messages},
 };
 use crate::{
     history::{Data, OpId},
@@ -72,7 +72,7 @@ fn message(pair: Raw<'_>) -> Option<(u64, Raw<'_>)> {
     Some((offset.as_u64()?, message))
 }
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     let operations = history.operations.len();
     let LogObservations {
         mut logs,
@@ -103,11 +103,11 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
         }
     }
     for (invariant, tests) in by_invariant {
-        results.test_many(invariant, tests.counts, || tests.proof());
+        results.record_checks(invariant, tests.counts, || tests.proof());
     }
     for ((node, polls), counts) in finals.iter().zip(lacking) {
         let mut logs = logs.all.iter();
-        results.test_many(Invariant::NoLostUpdate, counts, || {
+        results.record_checks(Invariant::NoLostUpdate, counts, || {
             logs.find_map(|log| log.missing(&log.coverage(*node, *polls), (*node, *polls), history))
         });
     }

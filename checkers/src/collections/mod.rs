@@ -40,13 +40,13 @@ mod excerpt;
 mod expected;
 mod explanation;
 mod finding;
-mod findings;
+mod finding_text;
 pub(crate) mod history;
 mod identities;
-mod log;
 mod logs;
 mod queues;
 mod sets;
+mod single_log;
 pub(crate) mod transactions;
 mod tries;
 mod unique_ids;
@@ -55,7 +55,7 @@ pub(crate) mod validation;
 use std::collections::BTreeMap;
 
 pub use commits::excuse_lost_commits;
-pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
+pub use explanation::{ANSWERED, CROSS_NODE_READS, NONEMPTY_READS};
 pub use finding::CollectionFinding;
 pub use history::{Action, Call, CollectionHistory, CollectionOperation, Model, Tables};
 pub use transactions::has_results;
@@ -90,7 +90,7 @@ pub struct Figures {
 }
 
 /// What must hold for an object.
-fn rules(model: Model) -> fn(&CollectionHistory, &mut TestResults) {
+fn checker_for(model: Model) -> fn(&CollectionHistory, &mut VerdictBuilder) {
     match model {
         Model::Echo => echo::check,
         Model::UniqueIds => unique_ids::check,
@@ -113,16 +113,16 @@ pub fn check(
     promise: Promise,
 ) -> Result<CollectionVerdict, HistoryError> {
     validation::check(history)?;
-    let rules = rules(history.tables.model);
-    let mut results = TestResults::new(promise);
+    let checker = checker_for(history.tables.model);
+    let mut results = VerdictBuilder::new(promise);
     if !is_keyed(history) {
-        rules(history, &mut results);
+        checker(history, &mut results);
         return Ok(results.verdict());
     }
     let of_keys = by_key(history);
     let of_keys = map_each(history.operations.len(), of_keys, |(part, ops)| {
-        let mut results = TestResults::new(promise);
-        rules(&part, &mut results);
+        let mut results = VerdictBuilder::new(promise);
+        checker(&part, &mut results);
         (results, ops)
     });
     for (key, (of_key, ops)) in (0..).zip(of_keys) {
@@ -160,7 +160,7 @@ pub fn check_all_claims(history: &CollectionHistory) -> Result<ByClaim<Action>, 
 }
 
 /// What was tested, and what was found.
-struct TestResults {
+struct VerdictBuilder {
     promise: Promise,
     /// The violations by invariant and key.
     found: BTreeMap<(Invariant, u32), CollectionViolation>,
@@ -169,7 +169,7 @@ struct TestResults {
     figures: Figures,
 }
 
-impl TestResults {
+impl VerdictBuilder {
     fn new(promise: Promise) -> Self {
         Self {
             promise,
@@ -204,14 +204,18 @@ impl TestResults {
     }
 
     /// Notes that an invariant was tested, and its violation if there is one: the first is reported.
-    fn test(&mut self, invariant: Invariant, broken: Option<(Vec<OpId>, CollectionFinding)>) {
+    fn record_check(
+        &mut self,
+        invariant: Invariant,
+        broken: Option<(Vec<OpId>, CollectionFinding)>,
+    ) {
         let times = u64::from(broken.is_some());
-        self.test_many(invariant, (1, times), || broken);
+        self.record_checks(invariant, (1, times), || broken);
     }
 
     /// Notes that an invariant was tested so many times, and how often it was violated. Only the first violation needs a
     /// proof, because some take long to find.
-    fn test_many(
+    fn record_checks(
         &mut self,
         invariant: Invariant,
         (tests, broken): (u64, u64),

@@ -9,7 +9,8 @@
 //! In which order elements come out is not tested. O(operations · log operations).
 
 use super::{
-    Call, CollectionFinding, CollectionHistory, TestResults, identities::Identities, tries::Tries,
+    Call, CollectionFinding, CollectionHistory, VerdictBuilder, identities::Identities,
+    tries::Tries,
 };
 use crate::{
     history::{OpId, Status},
@@ -28,7 +29,7 @@ struct Element {
     taken: Vec<OpId>,
 }
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     let mut names = Identities::default();
     let mut elements: Vec<Element> = Vec::new();
     for (op, operation) in history.numbered() {
@@ -73,7 +74,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
                 CollectionFinding::FromNowhere { op, element, sent },
             )
         });
-        results.test(Invariant::NoThinAir, broken);
+        results.record_check(Invariant::NoThinAir, broken);
         if let Some(element) = element {
             elements[element as usize].taken.push(op);
         }
@@ -92,7 +93,7 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
 }
 
 impl Element {
-    fn check_repeated(&self, results: &mut TestResults) {
+    fn check_repeated(&self, results: &mut VerdictBuilder) {
         let sent = self.put.possible();
         // What nobody had put in is another violation.
         let repeated = self.taken.get(sent.max(1)).map(|op| {
@@ -108,7 +109,7 @@ impl Element {
             (evidence.collect(), finding)
         });
         if !self.taken.is_empty() {
-            results.test(Invariant::NoRepeatedElement, repeated);
+            results.record_check(Invariant::NoRepeatedElement, repeated);
         }
     }
 }
@@ -118,7 +119,7 @@ fn check_lost(
     elements: &[Element],
     (began, read): (u64, OpId),
     unknown: &[OpId],
-    results: &mut TestResults,
+    results: &mut VerdictBuilder,
 ) {
     let mut due = 0;
     let mut missing = Vec::new();
@@ -133,7 +134,7 @@ fn check_lost(
     }
     missing.order();
     let lost = missing.len().saturating_sub(unknown.len());
-    results.test_many(Invariant::NoLostUpdate, (due, lost as u64), || {
+    results.record_checks(Invariant::NoLostUpdate, (due, lost as u64), || {
         // As many as may have been taken, and one more.
         let evidence = missing.iter().take(unknown.len() + 1).chain(unknown);
         let evidence = evidence.copied().chain([read]).collect();

@@ -18,7 +18,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::{
-    Call, CollectionFinding, CollectionHistory, CollectionOperation, TestResults,
+    Call, CollectionFinding, CollectionHistory, CollectionOperation, VerdictBuilder,
     identities::Identities, items, tries::Tries,
 };
 use crate::{
@@ -101,7 +101,7 @@ impl Demand {
         read: &SetRead<'_>,
         (position, returned): (usize, &[u32]),
         elements: &[Element],
-        results: &mut TestResults,
+        results: &mut VerdictBuilder,
     ) {
         let applies = if self.of_final {
             read.operation.action.last
@@ -117,7 +117,7 @@ impl Demand {
         let there = returned.iter();
         let there = there.filter(|element| is_due(&elements[**element as usize]).is_some());
         let missing = all - there.count();
-        results.test_many(self.invariant, (all as u64, missing as u64), || {
+        results.record_checks(self.invariant, (all as u64, missing as u64), || {
             elements.iter().find_map(|element| {
                 if element.returned.0 == position {
                     return None;
@@ -129,7 +129,7 @@ impl Demand {
     }
 }
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     let mut names = Identities::default();
     let mut elements = sent(history, &mut names);
     let reads = answered(history, &names, &mut elements, results);
@@ -197,13 +197,13 @@ impl ReturnedElements {
         read: OpId,
         (position, returned): (usize, &[u32]),
         elements: &[Element],
-        results: &mut TestResults,
+        results: &mut VerdictBuilder,
     ) {
         let there = returned.iter();
         let there = there.filter(|element| self.by_now.contains_key(*element));
         let all = self.by_now.len();
         let counts = (all as u64, (all - there.count()) as u64);
-        results.test_many(Invariant::ReplicaMonotonicity, counts, || {
+        results.record_checks(Invariant::ReplicaMonotonicity, counts, || {
             let lacks =
                 |(element, _): &(&u32, &OpId)| elements[**element as usize].returned.0 != position;
             let (element, earlier) = self.by_now.iter().filter(lacks).min()?;
@@ -248,7 +248,7 @@ fn answered<'h>(
     history: &'h CollectionHistory,
     names: &Identities,
     elements: &mut [Element],
-    results: &mut TestResults,
+    results: &mut VerdictBuilder,
 ) -> Vec<SetRead<'h>> {
     let mut reads = Vec::new();
     for (op, operation) in history.numbered() {
@@ -273,7 +273,7 @@ fn answered<'h>(
                     CollectionFinding::FromNowhere { op, element, sent },
                 )
             });
-            results.test(Invariant::NoThinAir, broken);
+            results.record_check(Invariant::NoThinAir, broken);
             known.extend(element);
         }
         for element in &known {
@@ -322,7 +322,7 @@ fn sent(history: &CollectionHistory, names: &mut Identities) -> Vec<Element> {
 fn count(
     elements: &mut [Element],
     (position, read): (usize, &SetRead<'_>),
-    results: &mut TestResults,
+    results: &mut VerdictBuilder,
 ) -> Vec<u32> {
     let mut different = Vec::with_capacity(read.elements.len());
     for number in &read.elements {
@@ -342,7 +342,7 @@ fn count(
             let evidence = element.sent.all.iter().copied().take(sent.max(1));
             (evidence.chain([op]).collect(), finding)
         });
-        results.test(Invariant::NoRepeatedElement, broken);
+        results.record_check(Invariant::NoRepeatedElement, broken);
     }
     different
 }

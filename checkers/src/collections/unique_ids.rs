@@ -1,12 +1,12 @@
 //! Ids: none is given out twice, at any node, before and after restarts.
 
-use super::{Call, CollectionFinding, CollectionHistory, TestResults, identities::Identities};
+use super::{Call, CollectionFinding, CollectionHistory, VerdictBuilder, identities::Identities};
 use crate::{
     history::{OpId, Status},
     verdict::Invariant,
 };
 
-pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
+pub(super) fn check(history: &CollectionHistory, results: &mut VerdictBuilder) {
     let mut ids = Identities::default();
     let mut given: Vec<OpId> = Vec::new();
     for (op, operation) in history.numbered() {
@@ -25,6 +25,6 @@ pub(super) fn check(history: &CollectionHistory, results: &mut TestResults) {
                 CollectionFinding::GivenTwice { ops: [first, op] },
             )
         });
-        results.test(Invariant::UniqueIds, broken);
+        results.record_check(Invariant::UniqueIds, broken);
     }
 }

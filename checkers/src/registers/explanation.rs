@@ -43,7 +43,7 @@ impl Object for Action {
         }
     }
 
-    const USUAL_CLAIM: Claim = Claim::Linearizable;
+    const DEFAULT_CLAIM: Claim = Claim::Linearizable;
 
     fn promised_invariants(promise: Promise) -> &'static [Invariant] {
         promised(promise.claim)

@@ -9,7 +9,7 @@ use super::history::{Action, RegisterHistory, RegisterOperation, Status, Time};
 /// Operations that overlap a write of their key by another client.
 pub const CONCURRENT: &str = "operations beside a concurrent write of the key";
 /// Reads that returned a value other than null.
-pub const RETURNED: &str = "reads that returned a value";
+pub const NONEMPTY_READS: &str = "reads that returned a value";
 /// Writes that were acknowledged.
 pub const WRITTEN: &str = "acknowledged writes";
 /// Compare-and-sets that found what they expected.
@@ -17,7 +17,7 @@ pub const SWAPPED: &str = "compare-and-sets that succeeded";
 /// Compare-and-sets that found another value.
 pub const REFUSED: &str = "compare-and-sets that were refused";
 /// Reads at a different node than the last write before them.
-pub const ELSEWHERE: &str = "reads at another node than the last write before them";
+pub const CROSS_NODE_READS: &str = "reads at another node than the last write before them";
 
 /// How often each situation arose. O(operations · (log operations + those in flight at once)).
 pub(super) fn of(history: &RegisterHistory) -> Vec<(&'static str, u64)> {
@@ -30,7 +30,7 @@ pub(super) fn of(history: &RegisterHistory) -> Vec<(&'static str, u64)> {
     let swaps = |operation: &RegisterOperation, took_effect: bool| matches!(operation.action, Action::CompareAndSet { swapped, .. } if swapped == took_effect);
     vec![
         (
-            RETURNED,
+            NONEMPTY_READS,
             count(&|operation| {
                 ok(operation)
                     && matches!(operation.action, Action::Read(Some(value)) if !null(value))
@@ -51,7 +51,7 @@ pub(super) fn of(history: &RegisterHistory) -> Vec<(&'static str, u64)> {
             REFUSED,
             count(&|operation| ok(operation) && swaps(operation, false)),
         ),
-        (ELSEWHERE, elsewhere(history)),
+        (CROSS_NODE_READS, elsewhere(history)),
         (
             "reads of an absent key",
             count(&|operation| {

@@ -127,7 +127,7 @@ impl Object for Exchange {
     type Error = ModelError;
 
     const INVARIANTS: &'static [Invariant] = &[Invariant::Linearizability];
-    const USUAL_CLAIM: Claim = Claim::Linearizable;
+    const DEFAULT_CLAIM: Claim = Claim::Linearizable;
 
     fn info(history: &SequentialHistory) -> ObjectInfo {
         ObjectInfo {

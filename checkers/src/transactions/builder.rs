@@ -16,12 +16,12 @@ use crate::{
 
 /// A key is used both as a register and as a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MixedKey {
+pub struct KeyTypeConflict {
     /// The key.
     pub key: Name,
 }
 
-impl fmt::Display for MixedKey {
+impl fmt::Display for KeyTypeConflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -31,7 +31,7 @@ impl fmt::Display for MixedKey {
     }
 }
 
-impl std::error::Error for MixedKey {}
+impl std::error::Error for KeyTypeConflict {}
 
 /// Builds a [`TransactionHistory`]: add the micro-operations of a transaction, then take it with [`Builder::transaction`].
 ///
@@ -43,11 +43,11 @@ pub struct Builder {
     small_keys: Vec<u32>,
     other_keys: HashMap<Name, u32, FxBuildHasher>,
     /// For each key whether it is a list, once that is known.
-    types: Vec<Option<bool>>,
+    is_list_by_key: Vec<Option<bool>>,
     texts: NameTable,
     /// Most generators count the writes of each key. These versions are found by key and value, and the others by hashing.
-    counted_versions: Vec<SmallVec<[u32; 4]>>,
-    other_versions: HashMap<(u32, Scalar), u32, FxBuildHasher>,
+    dense_versions: Vec<SmallVec<[u32; 4]>>,
+    sparse_versions: HashMap<(u32, Scalar), u32, FxBuildHasher>,
     tables: Tables,
     /// The first step of the open transaction.
     first_step: u32,
@@ -80,12 +80,12 @@ impl Builder {
     pub(super) fn with_keys(keys: &[Name]) -> Self {
         let mut builder = Self::default();
         for key in keys {
-            builder.number_key(key.as_str());
+            builder.intern_key(key.as_str());
         }
         builder
     }
 
-    fn number_key(&mut self, name: &str) -> u32 {
+    fn intern_key(&mut self, name: &str) -> u32 {
         let key = match small_integer(name) {
             Some(integer) => {
                 self.small_keys
@@ -97,24 +97,24 @@ impl Builder {
         if *key == UNNUMBERED {
             *key = number(self.keys.len());
             self.keys.push(name.into());
-            self.types.push(None);
-            self.counted_versions.push(SmallVec::new());
+            self.is_list_by_key.push(None);
+            self.dense_versions.push(SmallVec::new());
         }
         *key
     }
 
-    fn key(&mut self, name: &str, is_list: Option<bool>) -> Result<u32, MixedKey> {
-        let key = self.number_key(name);
-        let known = &mut self.types[key as usize];
+    fn key(&mut self, name: &str, is_list: Option<bool>) -> Result<u32, KeyTypeConflict> {
+        let key = self.intern_key(name);
+        let known = &mut self.is_list_by_key[key as usize];
         *known = known.or(is_list);
         if is_list.is_some() && *known != is_list {
-            return Err(MixedKey { key: name.into() });
+            return Err(KeyTypeConflict { key: name.into() });
         }
         Ok(key)
     }
 
     fn version(&mut self, key: u32, text: &str) -> u32 {
-        let counted = &mut self.counted_versions[key as usize];
+        let counted = &mut self.dense_versions[key as usize];
         let small = small_integer(text);
         if let Some(&version) = small
             .and_then(|value| counted.get(value))
@@ -135,7 +135,7 @@ impl Builder {
         match small.filter(|value| *value < counted.len() + MAX_GAP) {
             Some(at) => {
                 let version = self
-                    .other_versions
+                    .sparse_versions
                     .get(&(key, value))
                     .copied()
                     .unwrap_or_else(add);
@@ -143,11 +143,11 @@ impl Builder {
                 counted[at] = version;
                 version
             }
-            None => *self.other_versions.entry((key, value)).or_insert_with(add),
+            None => *self.sparse_versions.entry((key, value)).or_insert_with(add),
         }
     }
 
-    fn add_write(&mut self, key: &str, value: &str, is_list: bool) -> Result<(), MixedKey> {
+    fn add_write(&mut self, key: &str, value: &str, is_list: bool) -> Result<(), KeyTypeConflict> {
         let key = self.key(key, Some(is_list))?;
         let effect = Effect::Write(self.version(key, value));
         self.tables.steps.push(MicroOp { key, effect });
@@ -166,7 +166,7 @@ impl Builder {
     }
 
     /// Adds a write of a register. A write of `null` is a delete.
-    pub fn write(&mut self, key: &str, value: &str) -> Result<(), MixedKey> {
+    pub fn write(&mut self, key: &str, value: &str) -> Result<(), KeyTypeConflict> {
         if value != "null" {
             return self.add_write(key, value, false);
         }
@@ -178,12 +178,12 @@ impl Builder {
     }
 
     /// Adds an append to a list.
-    pub fn append(&mut self, key: &str, value: &str) -> Result<(), MixedKey> {
+    pub fn append(&mut self, key: &str, value: &str) -> Result<(), KeyTypeConflict> {
         self.add_write(key, value, true)
     }
 
     /// Adds a read of a register, or with `None` a read of any key that found it empty.
-    pub fn read(&mut self, key: &str, value: Option<&str>) -> Result<(), MixedKey> {
+    pub fn read(&mut self, key: &str, value: Option<&str>) -> Result<(), KeyTypeConflict> {
         let key = self.key(key, value.map(|_| false))?;
         self.add_read(key, value);
         Ok(())
@@ -194,14 +194,14 @@ impl Builder {
         &mut self,
         key: &str,
         values: impl IntoIterator<Item = &'v str>,
-    ) -> Result<(), MixedKey> {
+    ) -> Result<(), KeyTypeConflict> {
         let key = self.key(key, Some(true))?;
         self.add_read(key, values);
         Ok(())
     }
 
     /// Adds a read that returned a list, a value or null.
-    pub(crate) fn read_json(&mut self, key: &str, value: &Json) -> Result<(), MixedKey> {
+    pub(crate) fn read_json(&mut self, key: &str, value: &Json) -> Result<(), KeyTypeConflict> {
         match value {
             Json::Null => self.read(key, None),
             Json::Array(elements) => {
@@ -238,7 +238,7 @@ impl Builder {
     }
 
     /// Marks the history as one of Jepsen's bank test, whose reads return the balance of every account.
-    pub const fn bank(&mut self) {
+    pub const fn mark_as_bank(&mut self) {
         self.tables.is_bank = true;
     }
 
@@ -264,7 +264,7 @@ impl Builder {
             tables: Tables {
                 texts: self.texts.names,
                 is_list: self
-                    .types
+                    .is_list_by_key
                     .iter()
                     .map(|known| *known == Some(true))
                     .collect(),

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use serde_json::Value as Json;
 
 use super::{
-    Builder, Level, MixedKey, RepeatedWrite, Transaction, TransactionHistory, check,
+    Builder, KeyTypeConflict, Level, RepeatedWrite, Transaction, TransactionHistory, check,
     details::Details,
 };
 use crate::{
@@ -28,7 +28,7 @@ pub const MISMATCHED: &str = "mismatched response";
 pub enum NotTransactions {
     /// A key is both a register and a list.
     #[error(transparent)]
-    MixedKey(#[from] MixedKey),
+    KeyTypeConflict(#[from] KeyTypeConflict),
     /// A value is written twice.
     #[error(transparent)]
     RepeatedWrite(#[from] RepeatedWrite),
@@ -88,7 +88,7 @@ pub fn from_calls(
     source: &CollectionHistory,
     claimed: Option<Level>,
     has_details: bool,
-) -> Result<TransactionHistory, MixedKey> {
+) -> Result<TransactionHistory, KeyTypeConflict> {
     let mut details = BTreeMap::new();
     let mut history = convert(source, |builder, op, operation| {
         let Call {
@@ -123,7 +123,7 @@ pub fn from_calls(
                 _ => builder.write(key, &value)?,
             }
         }
-        Ok::<_, MixedKey>(builder.transaction(is_mismatched).with_final(*last))
+        Ok::<_, KeyTypeConflict>(builder.transaction(is_mismatched).with_final(*last))
     })?;
     (history.tables.claimed, history.tables.details) = (claimed, details);
     Ok(history)

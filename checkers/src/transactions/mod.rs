@@ -55,7 +55,7 @@ mod undeclared;
 pub(crate) mod version_4;
 mod witness;
 
-pub use builder::{Builder, MixedKey};
+pub use builder::{Builder, KeyTypeConflict};
 pub use convert::{MISMATCHED, from_calls};
 pub use convert::{NotTransactions, check_registers};
 pub use explanation::label_in_proof;

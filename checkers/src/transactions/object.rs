@@ -13,7 +13,7 @@ use super::{
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
-    collections::{ANSWERED, ELSEWHERE, RETURNED},
+    collections::{ANSWERED, CROSS_NODE_READS, NONEMPTY_READS},
     explanation::Explanation,
     figures::VerdictFigures,
     history::{OpId, Status},
@@ -32,7 +32,7 @@ impl Object for Transaction {
         Invariant::NoLostUpdate,
         Invariant::StrictSerializability,
     ];
-    const USUAL_CLAIM: Claim = Claim::Convergent;
+    const DEFAULT_CLAIM: Claim = Claim::Convergent;
 
     fn info(history: &TransactionHistory) -> ObjectInfo {
         ObjectInfo {
@@ -138,7 +138,7 @@ impl Object for Transaction {
         let mut returned = 0;
         let mut elsewhere = 0;
         let mut aborted = 0;
-        let mut written_at = None;
+        let mut last_write_node = None;
         for operation in &history.operations {
             aborted += u64::from(operation.status == Status::Fail);
             if operation.status == Status::Ok {
@@ -147,19 +147,20 @@ impl Object for Transaction {
                     .any(|step| matches!(step.effect, Effect::Read { start, end } if start < end));
                 answered += 1;
                 returned += u64::from(has_value);
-                elsewhere +=
-                    u64::from(has_value && written_at.is_some_and(|node| node != operation.node));
-                written_at = operation
+                elsewhere += u64::from(
+                    has_value && last_write_node.is_some_and(|node| node != operation.node),
+                );
+                last_write_node = operation
                     .action
                     .has_writes
                     .then_some(operation.node)
-                    .or(written_at);
+                    .or(last_write_node);
             }
         }
         vec![
             (ANSWERED, answered),
-            (RETURNED, returned),
-            (ELSEWHERE, elsewhere),
+            (NONEMPTY_READS, returned),
+            (CROSS_NODE_READS, elsewhere),
             ("aborted transactions", aborted),
         ]
     }

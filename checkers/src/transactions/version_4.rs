@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
 
-use super::{Level, MixedKey, TransactionHistory, convert::convert};
+use super::{KeyTypeConflict, Level, TransactionHistory, convert::convert};
 use crate::{
     claim::Claim,
     collections::{
@@ -54,7 +54,7 @@ pub(crate) fn read(source: &CollectionHistory) -> Result<TransactionHistory, His
                 },
             }
         }
-        Ok::<_, MixedKey>(builder.transaction(false))
+        Ok::<_, KeyTypeConflict>(builder.transaction(false))
     });
     let Ok(mut history) = history else {
         unreachable!("no key is a list");

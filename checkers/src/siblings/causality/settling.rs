@@ -246,7 +246,8 @@ impl KeyView<'_> {
 
     pub(super) fn settle_read(&mut self, slot: usize) {
         let view = &mut self.reads[slot];
-        view.siblings.keep(|write| self.writes[write].settled);
+        view.siblings
+            .clear_unless(|write| self.writes[write].settled);
         let returned = ReturnedWrites::of(&view.siblings);
         let sound = returned.len() == view.siblings.len();
         let mut must = WriteSet::EMPTY;

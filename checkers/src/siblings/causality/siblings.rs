@@ -37,7 +37,7 @@ impl SiblingWrites {
     }
 
     /// Sets to `None` every sibling whose write is not to be kept.
-    pub(super) fn keep(&mut self, is_kept: impl Fn(usize) -> bool) {
+    pub(super) fn clear_unless(&mut self, is_kept: impl Fn(usize) -> bool) {
         for write in &mut self.0 {
             *write = write.filter(|write| is_kept(write.at()));
         }

@@ -36,14 +36,14 @@ impl<'t, 'h> Candidates<'t, 'h> {
     pub(crate) fn new(clocks: &'t ClockTable<'h>) -> Self {
         let known = || clocks.known.iter().enumerate();
         let of_clocks = || known().filter(|(_, known)| known.is_some_and(|k| k.dot.is_none()));
-        let many = of_clocks().count();
+        let count = of_clocks().count();
         let counters = of_clocks().flat_map(|(write, _)| clocks.row(write).counters());
         let ranks = Ranks::of_each(clocks.width, counters);
         let rarest = |write: usize| {
             let counters = clocks.row(write).counters();
             let smaller = counters.map(|(entry, counter)| {
                 let all = &ranks[entry as usize];
-                (many - all.len() + all.below(counter), entry, counter)
+                (count - all.len() + all.below(counter), entry, counter)
             });
             smaller
                 .max()

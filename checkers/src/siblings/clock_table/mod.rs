@@ -266,8 +266,8 @@ impl<'h> ClockTable<'h> {
     pub(crate) fn same_row<'w>(&self, by_row: &'w [usize], write: usize) -> &'w [usize] {
         let row = self.row(write);
         let start = by_row.partition_point(|other| self.row(*other) < row);
-        let many = by_row[start..].partition_point(|other| self.row(*other) == row);
-        &by_row[start..start + many]
+        let count = by_row[start..].partition_point(|other| self.row(*other) == row);
+        &by_row[start..start + count]
     }
 
     /// The writes that have dots, or those that have clocks.

@@ -15,7 +15,7 @@ impl Ranks {
         entries: usize,
         counters: impl Iterator<Item = (u32, u32)> + Clone,
     ) -> Vec<Self> {
-        let mut sizes = vec![Size::default(); entries];
+        let mut sizes = vec![CounterStats::default(); entries];
         for (entry, counter) in counters.clone() {
             sizes[entry as usize].add(counter);
         }
@@ -23,12 +23,12 @@ impl Ranks {
         for (entry, counter) in counters {
             ranks[entry as usize].add(counter);
         }
-        ranks.into_iter().map(Self::settled).collect()
+        ranks.into_iter().map(Self::finish).collect()
     }
 
-    fn for_size(size: &Size) -> Self {
-        if size.largest > 4 * size.many + 64 {
-            Self::Sorted(Vec::with_capacity(size.many))
+    fn for_size(size: &CounterStats) -> Self {
+        if size.largest > 4 * size.count + 64 {
+            Self::Sorted(Vec::with_capacity(size.count))
         } else {
             Self::Dense(vec![0; size.largest + 2])
         }
@@ -41,7 +41,7 @@ impl Ranks {
         }
     }
 
-    fn settled(mut self) -> Self {
+    fn finish(mut self) -> Self {
         match &mut self {
             Self::Dense(smaller) => {
                 for counter in 1..smaller.len() {
@@ -77,14 +77,14 @@ impl Ranks {
 
 /// The number of counters, and the largest.
 #[derive(Clone, Copy, Default)]
-struct Size {
-    many: usize,
+struct CounterStats {
+    count: usize,
     largest: usize,
 }
 
-impl Size {
+impl CounterStats {
     fn add(&mut self, counter: u32) {
-        self.many += 1;
+        self.count += 1;
         self.largest = self.largest.max(counter as usize);
     }
 }

@@ -114,15 +114,15 @@ pub(super) fn validate(
     history: &History,
     op: OpId,
     operation: &Operation,
-    now: TimeNs,
+    previous_invoked: TimeNs,
 ) -> Result<(), HistoryError> {
-    if operation.invoked < now {
+    if operation.invoked < previous_invoked {
         return Err(HistoryError::NotSorted { op });
     }
-    let are_named = (operation.client as usize) < history.clients.len()
+    let are_indexes_in_range = (operation.client as usize) < history.clients.len()
         && (operation.node as usize) < history.nodes.len()
         && (operation.key as usize) < history.keys.len();
-    if !are_named {
+    if !are_indexes_in_range {
         return Err(no_such_name(history, op, operation));
     }
     match (operation.completed, operation.status) {

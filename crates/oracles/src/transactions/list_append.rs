@@ -5,9 +5,9 @@ use std::io::{self, Write};
 use crate::SplitMix64;
 
 /// Maelstrom's defaults: keys in use at a time, each twice as likely as the next; their appends; micro-operations.
-const KEYS: usize = 10;
+const ACTIVE_KEYS: usize = 10;
 const WRITES_PER_KEY: u64 = 16;
-const MAX_LENGTH: u64 = 4;
+const MAX_TXN_LENGTH: u64 = 4;
 
 /// A micro-operation: its key, and the element that it appends, if any.
 type ListMicroOp = (usize, Option<u64>);
@@ -25,8 +25,8 @@ pub fn write_list_append(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let mut random = SplitMix64::new(seed);
-    let mut active: Vec<(usize, u64)> = (0..KEYS).map(|key| (key, 0)).collect();
-    let mut lists = vec![String::new(); KEYS];
+    let mut active: Vec<(usize, u64)> = (0..ACTIVE_KEYS).map(|key| (key, 0)).collect();
+    let mut lists = vec![String::new(); ACTIVE_KEYS];
     let mut running: Vec<Option<Vec<ListMicroOp>>> = vec![None; clients as usize];
     let mut invoked = 0;
     let mut events = 0_u64;
@@ -36,9 +36,9 @@ pub fn write_list_append(
             Some(steps) => ("ok", steps),
             None if invoked == transactions => continue,
             None => {
-                let steps = (0..=random.below(MAX_LENGTH)).map(|_| {
-                    let slot = random.below(1 << KEYS).trailing_ones() as usize;
-                    let (key, writes) = &mut active[slot.min(KEYS - 1)];
+                let steps = (0..=random.below(MAX_TXN_LENGTH)).map(|_| {
+                    let slot = random.below(1 << ACTIVE_KEYS).trailing_ones() as usize;
+                    let (key, writes) = &mut active[slot.min(ACTIVE_KEYS - 1)];
                     if random.below(2) == 0 {
                         return (*key, None);
                     }
@@ -71,12 +71,12 @@ pub fn write_list_append(
         )?;
         events += 1;
     }
-    let written = if broken {
+    let stale_read_key = if broken {
         lists.iter().position(|list| !list.is_empty())
     } else {
         None
     };
-    for (key, kind) in written
+    for (key, kind) in stale_read_key
         .into_iter()
         .flat_map(|key| [(key, "invoke"), (key, "ok")])
     {

@@ -130,7 +130,7 @@ impl Interpreter {
         all: &Operations,
         operation: &RecordedOperation,
     ) -> Result<(), BadEvent> {
-        self.builder.bank();
+        self.builder.mark_as_bank();
         let wrong = || {
             operation.bad_response(
                 "expected the balances of the accounts",

@@ -40,7 +40,7 @@ use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{
     Claim, History,
-    collections::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
+    collections::{ANSWERED, Action, CROSS_NODE_READS, Call, Model, NONEMPTY_READS},
     transactions::Level,
 };
 use sibcheck_stores::Key;
@@ -213,10 +213,10 @@ impl Workload for Collections {
     fn wanted(schema: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         let mut wanted = vec![(ANSWERED, "no request was answered")];
         if spec(schema.unwrap_or(&IN_PROCESS).model).has_reads() {
-            wanted.push((RETURNED, "no read returned anything"));
+            wanted.push((NONEMPTY_READS, "no read returned anything"));
             if nodes > 1 {
                 let what = "nothing was read at another node than it was sent to";
-                wanted.push((ELSEWHERE, what));
+                wanted.push((CROSS_NODE_READS, what));
             }
         }
         wanted

@@ -80,7 +80,7 @@ impl Workload for Registers {
 
     fn wanted(schema: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         let mut wanted = vec![
-            (situations::RETURNED, "no read returned a value"),
+            (situations::NONEMPTY_READS, "no read returned a value"),
             (situations::WRITTEN, "no write was acknowledged"),
             (
                 situations::CONCURRENT,
@@ -95,7 +95,7 @@ impl Workload for Registers {
         }
         if nodes > 1 {
             wanted.push((
-                situations::ELSEWHERE,
+                situations::CROSS_NODE_READS,
                 "nothing was read at another node than it was written at",
             ));
         }
