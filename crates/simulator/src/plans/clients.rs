@@ -7,7 +7,7 @@ use crate::{
     choices::{Choices, narrow},
     simulation::{FaultName, Nanos, Purpose},
     workloads::{
-        Act, Acts, Dialect, Drawing, PlanValues, Workload, collections::TransactionOptions,
+        Act, ActGenerator, Acts, Dialect, PlanValues, Workload, collections::TransactionOptions,
     },
 };
 
@@ -98,7 +98,7 @@ impl ClientStyle {
 /// The behaviour of a group of clients.
 pub(super) struct Group<W: Workload> {
     pub(super) style: ClientStyle,
-    drawing: W::Drawing,
+    generator: W::ActGenerator,
 }
 
 impl<W: Workload> Group<W> {
@@ -108,7 +108,7 @@ impl<W: Workload> Group<W> {
         schema: Option<&W::Schema>,
         choices: &mut impl Choices,
     ) -> Self {
-        let mut drawing = W::Drawing::draw(choices);
+        let mut generator = W::ActGenerator::draw(choices);
         let mut style = ClientStyle::draw(choices);
         style.impose(stratum);
         // Maelstrom binds each client to one node, and programs for its workloads rely on that.
@@ -121,14 +121,14 @@ impl<W: Workload> Group<W> {
             }
         }
         if let Some(profile) = stratum.client_profile() {
-            drawing.apply_profile(profile);
+            generator.apply_profile(profile);
         }
         if balanced {
-            drawing.balance();
+            generator.balance();
             style.passing_on_percent = 0;
         }
         if let Some(schema) = schema {
-            drawing.restrict_to(schema, shape.claim);
+            generator.restrict_to(schema, shape.claim);
         }
         match (shape.recovery, shape.period) {
             (Some(recovery), _) => style.stretch_over_leaders(recovery),
@@ -155,7 +155,7 @@ impl<W: Workload> Group<W> {
             // What follows at once would come on top.
             style.passing_on_percent = 0;
         }
-        Self { style, drawing }
+        Self { style, generator }
     }
 }
 
@@ -181,14 +181,14 @@ pub(super) fn clients<W: Workload>(
     (0..clients)
         .map(|client| {
             let group = (client as usize * groups.len()) / clients as usize;
-            let Group { style, drawing } = &groups[group];
+            let Group { style, generator } = &groups[group];
             let keys = begin(group)..begin(group + 1);
             let home = (u64::from(client) + choices.below(Purpose::Shape, 2)) % u64::from(nodes);
             let mut left =
                 shape.operations / clients + u32::from(client < shape.operations % clients);
             let mut steps = Vec::with_capacity(left as usize);
             while left > 0 {
-                let act = drawing.act(client, left, values, choices);
+                let act = generator.act(client, left, values, choices);
                 left -= act.operations();
                 let mut step = PlanStep {
                     think_ns: style.think(choices),
@@ -221,12 +221,12 @@ pub(super) fn clients<W: Workload>(
                 // Choices are only drawn if they can have an effect, so that other plans stay the same.
                 let passes_on = left > 0
                     && style.passing_on_percent > 0
-                    && drawing.follow_up_act(act, 0).is_some()
+                    && generator.follow_up_act(act, 0).is_some()
                     && choices.percent(Purpose::Operations, style.passing_on_percent);
                 let value = passes_on
                     .then(|| values.position(choices.below(Purpose::Operations, u64::MAX)));
                 if let Some(follow_up_act) =
-                    value.and_then(|value| drawing.follow_up_act(act, value))
+                    value.and_then(|value| generator.follow_up_act(act, value))
                 {
                     left -= 1;
                     let further = choices.between(Purpose::Operations, 1, u64::from(nodes) - 1);

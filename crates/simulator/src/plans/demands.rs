@@ -174,7 +174,7 @@ fn plan<W: Workload>(
 pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
     let nodes = shape.nodes.max(1);
     with_schema!(dialect.schema(), W, schema => {
-        let scripts = <W as Workload>::demands(schema, nodes).into_iter();
+        let scripts = <W as Workload>::demand_scripts(schema, nodes).into_iter();
         let demand = |(what, script): (&'static str, Script<<W as Workload>::Act>)| Demand {
             what,
             plan: plan::<W>(schema, dialect, what, &script, shape),

@@ -9,7 +9,7 @@ use sibcheck_stores::Store;
 
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
-    workloads::{ClientProfile, Drawing, Workload, with_schema, with_workload},
+    workloads::{ActGenerator, ClientProfile, Workload, with_schema, with_workload},
 };
 
 use super::Shape;
@@ -55,10 +55,10 @@ impl Stratum {
     pub fn of(seed: u64, shape: &Shape) -> Self {
         let suits = |profile| match &shape.program {
             Some(dialect) => with_schema!(dialect.schema(), W, schema => {
-                <W as Workload>::Drawing::suits(profile, Some(schema), shape.claim)
+                <W as Workload>::ActGenerator::suits(profile, Some(schema), shape.claim)
             }),
             None => with_workload!(shape.workload(), W => {
-                <W as Workload>::Drawing::suits(profile, None, shape.claim)
+                <W as Workload>::ActGenerator::suits(profile, None, shape.claim)
             }),
         };
         match seed % STRATA {

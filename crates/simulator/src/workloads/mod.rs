@@ -2,7 +2,7 @@
 //!
 //! A workload is a folder here and a row in the list of `workloads!`. It defines
 //!
-//! - what a client may do in one step ([`Acts`]), and how such steps are generated ([`Drawing`]) and
+//! - what a client may do in one step ([`Acts`]), and how such steps are generated ([`ActGenerator`]) and
 //!   simplified;
 //! - what clients remember and record, and what they request next ([`Clients`]), and what they learn of replicas
 //!   ([`ReplicaObserver`]);
@@ -13,11 +13,11 @@
 //!
 //! Plans, the runner, nodes, campaigns, corpora and reports do not depend on any of this.
 
+mod act_generator;
 mod clients;
 mod codec;
 pub mod collections;
 mod dialect;
-mod drawing;
 mod glossary;
 mod inspection;
 mod membership;
@@ -28,11 +28,11 @@ pub mod siblings;
 mod topology;
 mod values;
 
+pub use act_generator::{ActGenerator, ClientProfile};
 pub use clients::{Call, CausalKnowledge, Clients, Invocation, ReplicaObserver, RunSetup};
 pub use codec::{ClientRequest, Codec};
 pub use collections::Collections;
 pub use dialect::{Dialect, DialectError, UnknownDialect};
-pub use drawing::{ClientProfile, Drawing};
 pub use glossary::FieldDoc;
 pub use inspection::{Channels, Inspection};
 pub use membership::MembershipSchema;
@@ -68,7 +68,7 @@ pub trait Workload: Copy + Debug + 'static {
     /// The clients of one run.
     type Clients: Clients<Self> + ReplicaObserver<Self>;
     /// How acts are generated for one plan.
-    type Drawing: Drawing<Self>;
+    type ActGenerator: ActGenerator<Self>;
     /// The codec of one dialect for one run.
     type Codec<'p>: Codec<'p, Self>;
 
@@ -110,7 +110,7 @@ pub trait Workload: Copy + Debug + 'static {
     fn wanted(schema: Option<&Self::Schema>, nodes: u32) -> Vec<(&'static str, &'static str)>;
 
     /// Returns the smoke tests, by name, that every store of a dialect runs first on this many nodes.
-    fn demands(schema: &Self::Schema, nodes: u32) -> Vec<(&'static str, Script<Self::Act>)>;
+    fn demand_scripts(schema: &Self::Schema, nodes: u32) -> Vec<(&'static str, Script<Self::Act>)>;
 }
 
 /// What a client does in one step.

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     choices::{Choices, narrow},
     simulation::{FaultPoint, Nanos, Purpose},
-    workloads::{Acts, ClientProfile, Drawing, PlanValues},
+    workloads::{ActGenerator, Acts, ClientProfile, PlanValues},
 };
 
 /// What a client does in one step: it makes a request.
@@ -252,7 +252,7 @@ fn draw_transaction(
     act
 }
 
-impl Drawing<Collections> for Mix {
+impl ActGenerator<Collections> for Mix {
     fn draw(choices: &mut impl Choices) -> Self {
         let mut weight = |low, high| choices.between(Purpose::Shape, low, high);
         Self {

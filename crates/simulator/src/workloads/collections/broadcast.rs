@@ -3,7 +3,7 @@
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers::collections::Call;
 
-use super::{RequestSchema, Spec, value};
+use super::{RequestSchema, Spec, write_argument};
 use crate::workloads::Topology;
 
 pub(super) const SPEC: Spec = Spec {
@@ -24,7 +24,7 @@ pub(super) const SPEC: Spec = Spec {
     final_read: Call::Read,
     has_keys: false,
     sends_unusual_values: false,
-    argument: value,
+    argument: write_argument,
     topology_request: Some(topology),
     probe: || vec![json!({"type": "broadcast", "message": 1})],
     accepts_probe_response: |response| response["type"] == "broadcast_ok",

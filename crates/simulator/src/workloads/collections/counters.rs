@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::collections::Call;
 
-use super::{RequestSchema, Spec, g_set, value};
+use super::{RequestSchema, Spec, g_set, write_argument};
 
 pub(super) const G_COUNTER: Spec = Spec {
     requests: &[
@@ -23,7 +23,7 @@ pub(super) const G_COUNTER: Spec = Spec {
     final_read: Call::Read,
     has_keys: false,
     sends_unusual_values: false,
-    argument: value,
+    argument: write_argument,
     topology_request: None,
     probe: || vec![json!({"type": "add", "delta": 1}), json!({"type": "read"})],
     accepts_probe_response: |response| {
@@ -32,7 +32,7 @@ pub(super) const G_COUNTER: Spec = Spec {
 };
 
 pub(super) const PN_COUNTER: Spec = Spec {
-    argument: |state| Some(signed(&value(state)?)),
+    argument: |state| Some(signed(&write_argument(state)?)),
     ..G_COUNTER
 };
 

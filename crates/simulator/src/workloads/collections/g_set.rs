@@ -3,7 +3,7 @@
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::collections::Call;
 
-use super::{RequestSchema, Spec, value};
+use super::{RequestSchema, Spec, write_argument};
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
@@ -23,7 +23,7 @@ pub(super) const SPEC: Spec = Spec {
     final_read: Call::Read,
     has_keys: false,
     sends_unusual_values: false,
-    argument: value,
+    argument: write_argument,
     topology_request: None,
     // A counter has the same requests, so only the second response tells them apart.
     probe: || {

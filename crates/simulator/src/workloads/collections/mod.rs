@@ -122,7 +122,7 @@ struct RequestState<'m> {
 
 /// Returns the plan's value as the argument of a write, and null for other requests.
 #[expect(clippy::unnecessary_wraps, reason = "it is a workload's `argument`")]
-fn value(state: &RequestState<'_>) -> Option<Json> {
+fn write_argument(state: &RequestState<'_>) -> Option<Json> {
     Some(if state.call.is_write() {
         state.value.clone()
     } else {
@@ -173,7 +173,7 @@ impl Workload for Collections {
     type Behaviour = Model;
     type Schema = Schema;
     type Clients = Clients;
-    type Drawing = Mix;
+    type ActGenerator = Mix;
     type Codec<'p> = Codec;
 
     fn as_calls(history: &History<Action>) -> Option<&History<Action>> {
@@ -223,12 +223,12 @@ impl Workload for Collections {
     }
 
     /// Every request once, in the order in which they are listed.
-    fn demands(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    fn demand_scripts(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
         if let Some(options) = schema.transactions {
-            return transactions::demands(options, nodes);
+            return transactions::demand_scripts(options, nodes);
         }
         let spec = spec(schema.model);
-        let every = |mut script: Script<Act>, node| {
+        let add_each_request = |mut script: Script<Act>, node| {
             for request in schema.requests() {
                 let value = script.value();
                 script = script.act(node, 0, Act::of(request.call, value));
@@ -237,11 +237,11 @@ impl Workload for Collections {
         };
         let mut scripts = vec![(
             "every request is answered rightly",
-            every(Script::default(), 0),
+            add_each_request(Script::default(), 0),
         )];
         if nodes > 1 && spec.has_reads() {
             let what = "what was sent to any node is shown by all in the end";
-            scripts.push((what, (0..nodes).fold(Script::default(), every)));
+            scripts.push((what, (0..nodes).fold(Script::default(), add_each_request)));
         }
         scripts
     }

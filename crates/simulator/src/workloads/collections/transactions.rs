@@ -44,7 +44,10 @@ pub(super) const SPEC: Spec = Spec {
 };
 
 /// Transactions that follow each other at one node, and then at every node.
-pub(super) fn demands(options: TransactionOptions, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+pub(super) fn demand_scripts(
+    options: TransactionOptions,
+    nodes: u32,
+) -> Vec<(&'static str, Script<Act>)> {
     let (read, write) = (Verb::Read, options.write_verb());
     let last = if options.has_deletes() {
         Verb::Delete

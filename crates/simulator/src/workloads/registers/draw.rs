@@ -6,7 +6,7 @@ use super::{Act, Expectation, Registers, Schema};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{ClientProfile, Drawing, PlanValues},
+    workloads::{ActGenerator, ClientProfile, PlanValues},
 };
 
 /// The operation mix of one plan: the weight of each kind of operation.
@@ -31,7 +31,7 @@ const MAX_STALENESS: u64 = 3;
 /// How many of the latest values may be expected or written again.
 const RECENT_VALUES: u64 = 6;
 
-impl Drawing<Registers> for Mix {
+impl ActGenerator<Registers> for Mix {
     fn draw(choices: &mut impl Choices) -> Self {
         let mut weight = |low, high| choices.between(Purpose::Shape, low, high);
         Self {

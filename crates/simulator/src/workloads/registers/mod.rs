@@ -51,7 +51,7 @@ impl Workload for Registers {
     type Behaviour = Behaviour;
     type Schema = Schema;
     type Clients = Clients;
-    type Drawing = Mix;
+    type ActGenerator = Mix;
     type Codec<'p> = Codec<'p>;
 
     /// Some languages treat `true`, `1` and `1.0` as equal, and in JSON the last two are one number.
@@ -102,7 +102,7 @@ impl Workload for Registers {
         wanted
     }
 
-    fn demands(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    fn demand_scripts(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
         scripts::smoke_tests(schema, nodes)
     }
 }

@@ -6,7 +6,7 @@ use super::{Act, ContextChoice, Contexts, Schema, Siblings};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{ClientProfile, Drawing, PlanValues},
+    workloads::{ActGenerator, ClientProfile, PlanValues},
 };
 
 /// The operation mix of one plan: the weight of each kind of operation.
@@ -60,7 +60,7 @@ fn can_delete(schema: &Schema, claim: Claim) -> bool {
     schema.delete.is_some() && !undecidable
 }
 
-impl Drawing<Siblings> for Mix {
+impl ActGenerator<Siblings> for Mix {
     fn draw(choices: &mut impl Choices) -> Self {
         let mut weight = |low, high| choices.between(Purpose::Shape, low, high);
         Self {

@@ -43,7 +43,7 @@ impl Workload for Siblings {
     type Behaviour = ClientBehaviour;
     type Schema = Schema;
     type Clients = Clients;
-    type Drawing = Mix;
+    type ActGenerator = Mix;
     type Codec<'p> = Codec<'p>;
 
     /// The default claim is linearizability for a single node, and eventual consistency for a
@@ -89,7 +89,7 @@ impl Workload for Siblings {
         std::iter::once(concurrent).chain(several).collect()
     }
 
-    fn demands(schema: &Schema, _nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    fn demand_scripts(schema: &Schema, _nodes: u32) -> Vec<(&'static str, Script<Act>)> {
         scripts::smoke_tests(schema)
     }
 }

@@ -6,7 +6,7 @@ use super::{PlanValues, Workload};
 use crate::choices::Choices;
 
 /// How acts are generated for one plan.
-pub trait Drawing<W: Workload> {
+pub trait ActGenerator<W: Workload> {
     /// Draws the weight of each kind of act.
     fn draw(choices: &mut impl Choices) -> Self;
 
