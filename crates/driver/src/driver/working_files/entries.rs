@@ -12,17 +12,17 @@ use sibcheck_process::node_folder::Listing;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Size {
     pub(super) bytes: u64,
-    pub(super) names: usize,
+    pub(super) entry_count: usize,
 }
 
 /// What each node gets at first, and the most that it gets.
-pub(super) const SMALL: Size = Size {
+pub(super) const INITIAL_SIZE_LIMIT: Size = Size {
     bytes: 4 << 20,
-    names: 500,
+    entry_count: 500,
 };
-pub(super) const LARGE: Size = Size {
+pub(super) const MAX_SIZE_LIMIT: Size = Size {
     bytes: 128 << 20,
-    names: 10_000,
+    entry_count: 10_000,
 };
 
 /// The folders that no node needs.
@@ -39,12 +39,12 @@ pub(super) struct WorkingEntry {
     pub(super) parent: PathBuf,
     pub(super) name: PathBuf,
     /// Whether the command line names it.
-    pub(super) is_named: bool,
+    pub(super) is_in_command_line: bool,
     /// Its files and folders. A symbolic link is listed as its target, so that no copy leads back to the user's files.
     pub(super) listing: Listing,
     /// The folders of packages and builds in it, which are never copied.
     pub(super) tool_folders: Vec<PathBuf>,
-    /// The size of the listing, which ends once it exceeds [`LARGE`].
+    /// The size of the listing, which ends once it exceeds [`MAX_SIZE_LIMIT`].
     pub(super) size: Size,
 }
 
@@ -52,28 +52,28 @@ impl Size {
     fn plus(self, other: Self) -> Self {
         Self {
             bytes: self.bytes + other.bytes,
-            names: self.names + other.names,
+            entry_count: self.entry_count + other.entry_count,
         }
     }
 
     const fn fits(self, limit: Self) -> bool {
-        self.bytes <= limit.bytes && self.names <= limit.names
+        self.bytes <= limit.bytes && self.entry_count <= limit.entry_count
     }
 }
 
 impl WorkingEntry {
     /// Lists what is at an absolute path, apart from what cannot be read.
-    fn read(path: &Path, is_named: bool) -> Option<Self> {
+    fn read(path: &Path, is_in_command_line: bool) -> Option<Self> {
         let mut entry = Self {
             parent: path.parent()?.to_owned(),
             name: path.file_name()?.into(),
-            is_named,
+            is_in_command_line,
             listing: Listing::new(),
             tool_folders: Vec::new(),
             size: Size::default(),
         };
         let mut pending = vec![entry.name.clone()];
-        while entry.size.fits(LARGE)
+        while entry.size.fits(MAX_SIZE_LIMIT)
             && let Some(relative) = pending.pop()
         {
             let path = entry.parent.join(&relative);
@@ -91,7 +91,7 @@ impl WorkingEntry {
                 let children = fs::read_dir(&path).into_iter().flatten().flatten();
                 pending.extend(children.map(|child| relative.join(child.file_name())));
             }
-            entry.size.names += 1;
+            entry.size.entry_count += 1;
             entry.listing.insert(relative, metadata);
         }
         (!entry.listing.is_empty() || !entry.tool_folders.is_empty()).then_some(entry)
@@ -116,28 +116,28 @@ pub(super) fn read(folder: &Path, named: &[PathBuf]) -> Vec<WorkingEntry> {
         .filter_map(|path| WorkingEntry::read(path, true));
     let mut entries: Vec<WorkingEntry> = Vec::new();
     for entry in named.chain(others) {
-        let is_taken = |known: &WorkingEntry| known.is_named && known.name == entry.name;
+        let is_taken = |known: &WorkingEntry| known.is_in_command_line && known.name == entry.name;
         if !entries
             .iter()
-            .take_while(|known| known.is_named)
+            .take_while(|known| known.is_in_command_line)
             .any(is_taken)
         {
             entries.push(entry);
         }
     }
-    entries.sort_by_cached_key(|entry| (!entry.is_named, entry.size, entry.name.clone()));
+    entries.sort_by_cached_key(|entry| (!entry.is_in_command_line, entry.size, entry.name.clone()));
     entries
 }
 
-/// The entries that fit a limit together, in their order. Named ones only have to fit [`LARGE`].
+/// The entries that fit a limit together, in their order. Named ones only have to fit [`MAX_SIZE_LIMIT`].
 pub(super) fn entries_within_limit(
     entries: &[WorkingEntry],
     limit: Size,
 ) -> impl Iterator<Item = &WorkingEntry> {
     let mut used = Size::default();
     entries.iter().filter(move |entry| {
-        if entry.is_named {
-            return entry.size.fits(LARGE);
+        if entry.is_in_command_line {
+            return entry.size.fits(MAX_SIZE_LIMIT);
         }
         let fits = used.plus(entry.size).fits(limit);
         if fits {

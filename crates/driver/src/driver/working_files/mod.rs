@@ -20,7 +20,7 @@ use std::{
 use sibcheck_base::{outside, registry::lock};
 use sibcheck_process::node_folder::NodeFolder;
 
-use entries::{LARGE, SMALL, WorkingEntry};
+use entries::{INITIAL_SIZE_LIMIT, MAX_SIZE_LIMIT, WorkingEntry};
 
 /// Python would write its compiled modules beside the copies, where disk faults would damage them.
 const VARIABLES: &[(&str, &str)] = &[("PYTHONDONTWRITEBYTECODE", "1")];
@@ -97,10 +97,10 @@ impl WorkingFiles {
         match stage {
             FolderStage::Empty => Vec::new(),
             FolderStage::Small | FolderStage::Linked => {
-                entries::entries_within_limit(self.all_entries(), SMALL).collect()
+                entries::entries_within_limit(self.all_entries(), INITIAL_SIZE_LIMIT).collect()
             }
             FolderStage::Large => {
-                entries::entries_within_limit(self.all_entries(), LARGE).collect()
+                entries::entries_within_limit(self.all_entries(), MAX_SIZE_LIMIT).collect()
             }
         }
     }
@@ -109,7 +109,7 @@ impl WorkingFiles {
     fn links_at(&self, stage: FolderStage) -> Vec<(&Path, PathBuf)> {
         let mut links = Vec::new();
         for entry in self.entries_at(stage) {
-            if stage >= FolderStage::Linked || entry.is_named {
+            if stage >= FolderStage::Linked || entry.is_in_command_line {
                 let folders = entry.tool_folders.iter();
                 links.extend(folders.map(|path| (path.as_path(), entry.parent.join(path))));
             }
@@ -237,8 +237,8 @@ impl WorkingFiles {
         let missing = listed(missing.map(|entry| entry.name.as_path()))?;
         Some(format!(
             "too large to be copied into its folder (over {} MiB or {} files in all): {missing}; if the node needs that, give it an absolute path",
-            LARGE.bytes >> 20,
-            LARGE.names
+            MAX_SIZE_LIMIT.bytes >> 20,
+            MAX_SIZE_LIMIT.entry_count
         ))
     }
 
