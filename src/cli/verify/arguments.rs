@@ -9,7 +9,7 @@ use clap::{
 use serde_json::Value as Json;
 use sibcheck_checkers::{history::Tombstones, registers::Budget};
 use sibcheck_importers::{
-    import::{self, FieldRole, OutcomeWord},
+    import::{self, FieldRole, OutcomeRule},
     models::{BuiltIn, Convention},
     verify::Options,
 };
@@ -77,7 +77,7 @@ pub(in crate::cli) struct Arguments {
     /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown.
     /// The first matching rule is used, so put the rules for ok last. A later rule for the same text replaces an earlier rule
     #[arg(long = "outcome", value_name = "OUTCOME=PATH=TEXT")]
-    pub(super) outcomes: Vec<OutcomeWord>,
+    pub(super) outcomes: Vec<OutcomeRule>,
 
     /// The ways in which the store differs from its built-in model: see docs/reference/conventions.md [default: none; the result is UNKNOWN if a likely convention would change it]
     #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]

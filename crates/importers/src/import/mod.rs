@@ -41,8 +41,8 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_checkers::{format::AnyHistory, history::Tombstones, raw_json::Raw};
 
-pub use mapping::outcome_words::OutcomeWord;
-pub(crate) use mapping::outcome_words::is_result_field;
+pub use mapping::outcome_rules::OutcomeRule;
+pub(crate) use mapping::outcome_rules::is_result_field;
 pub use objects::described::DeclaredObject;
 pub use remark::Remark;
 pub use sibcheck_checkers::numbers::make_numbers_exact;

@@ -14,7 +14,7 @@ use super::{
         columns::Column,
         event::malformed,
         hints::Hints,
-        outcome_words::is_result_field,
+        outcome_rules::is_result_field,
         records,
         roles::{FieldRole, Role},
         verbatim, word_remarks,

@@ -70,7 +70,7 @@ pub(super) fn is_if_absent(event: &ModelEvent<'_>) -> bool {
         let function = event.function();
         return Function::is_put(&function) || matches!(&*function, "cas" | "setnx" | "append");
     }
-    let has_flag = match event.given(REQUEST, Role::IfAbsent) {
+    let has_flag = match event.get_non_null(REQUEST, Role::IfAbsent) {
         Some(flag) if !event.schema.declares(Role::IfAbsent) => {
             matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
         }

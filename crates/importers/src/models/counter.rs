@@ -8,7 +8,7 @@ use sibcheck_checkers::sequential::{Call, Model, Step};
 
 use super::{
     Convention, Decode, Options,
-    event::{ModelEvent, REQUEST, RESPONSE, integer, unknown},
+    event::{ModelEvent, REQUEST, RESPONSE, integer, unknown_function_error},
 };
 use crate::import::mapping::roles::Role;
 
@@ -101,7 +101,7 @@ impl Counter {
     fn found_by(&mut self, amount: i128, event: &ModelEvent<'_>) -> PriorValue {
         let own = event.result();
         let Some(result) = own
-            .or(event.given(RESPONSE, Role::Value))
+            .or(event.get_non_null(RESPONSE, Role::Value))
             .and_then(|result| integer(result).ok())
         else {
             return PriorValue::Nothing;
@@ -138,8 +138,8 @@ impl Decode for Counter {
         let function = event.function();
         let given = || {
             event
-                .given(REQUEST, Role::Amount)
-                .or(event.given(REQUEST, Role::Value))
+                .get_non_null(REQUEST, Role::Amount)
+                .or(event.get_non_null(REQUEST, Role::Value))
                 .map_or(Ok(1), integer)
         };
         let amount = match &*function {
@@ -150,7 +150,11 @@ impl Decode for Counter {
             "decrement" | "decr" | "dec" | "decrby" => given()?.saturating_neg(),
             "incrementandget" | "getandincrement" => 1,
             "decrementandget" | "getanddecrement" => -1,
-            _ => return unknown("read, add, increment, decrement, add-and-get and get-and-add"),
+            _ => {
+                return unknown_function_error(
+                    "read, add, increment, decrement, add-and-get and get-and-add",
+                );
+            }
         };
         self.has_decrements |= amount < 0;
         let found = match &*function {

@@ -29,7 +29,7 @@ impl BuiltIn {
         let has_value_at_zero = LazyCell::new(|| {
             find(&|event| {
                 let has_value = event
-                    .given(RESPONSE, Role::Value)
+                    .get_non_null(RESPONSE, Role::Value)
                     .is_some_and(|value| value.0 != "\"\"");
                 (has_value
                     && event.function() == "get"
@@ -42,7 +42,7 @@ impl BuiltIn {
         let has_lists = LazyCell::new(|| {
             find(&|event| {
                 let is_list = event
-                    .given(RESPONSE, Role::Value)
+                    .get_non_null(RESPONSE, Role::Value)
                     .is_some_and(Raw::is_array);
                 (is_list && event.function() == "read").then_some(Self::Stream)
             })
@@ -66,7 +66,7 @@ impl BuiltIn {
 
 fn implied_model(event: &ModelEvent<'_>) -> Option<BuiltIn> {
     let name = |role| event.peek(REQUEST, role).map(|(path, _)| &*path.name);
-    let value = event.given(REQUEST, Role::Value);
+    let value = event.get_non_null(REQUEST, Role::Value);
     let verb = value
         .and_then(|steps| steps.items().next()?.items().next())
         .map(|verb| plain(verb.0));

@@ -19,11 +19,11 @@ use super::{
     schema::{Field, Path, Schema},
 };
 use crate::import::{
-    FieldRole, OutcomeWord, is_result_field,
+    FieldRole, OutcomeRule, is_result_field,
     mapping::{
         event::Function,
         outcome::plain,
-        outcome_words::DECLARED_SUCCESS,
+        outcome_rules::DECLARED_SUCCESS,
         roles::{Role, find},
     },
 };
@@ -108,7 +108,7 @@ pub(super) struct ModelEvent<'a> {
     pub(super) sides: &'a [Vec<Field<'a>>; 2],
     pub(super) options: &'a Options,
     /// The conventions that operations have given reason to consider.
-    pub(super) possible: &'a RefCell<Vec<Convention>>,
+    pub(super) candidate_conventions: &'a RefCell<Vec<Convention>>,
     pub(super) ending: Cell<Ending>,
     /// The number of its key.
     pub(super) key: u32,
@@ -167,7 +167,7 @@ impl<'a> ModelEvent<'a> {
     }
 
     /// The same, unless it is null.
-    pub(super) fn given(&self, side: usize, role: Role) -> Option<Raw<'a>> {
+    pub(super) fn get_non_null(&self, side: usize, role: Role) -> Option<Raw<'a>> {
         self.get(side, role).filter(|value| !value.is_null())
     }
 
@@ -185,7 +185,7 @@ impl<'a> ModelEvent<'a> {
     }
 
     /// A value, or null if the user has said that it stands for none.
-    pub(super) fn unless_absent(&self, raw: Raw<'_>) -> CanonicalValue {
+    pub(super) fn null_if_absent(&self, raw: Raw<'_>) -> CanonicalValue {
         let absent = self.options.absent.as_deref().map(|text| value(Raw(text)));
         Some(value(raw))
             .filter(|own| Some(own) != absent.as_ref())
@@ -223,22 +223,25 @@ impl<'a> ModelEvent<'a> {
     }
 
     /// The name that its function has in the file.
-    pub(super) fn own_name(&self) -> Option<Cow<'a, str>> {
+    pub(super) fn original_function_name(&self) -> Option<Cow<'a, str>> {
         let own = FieldRole::name_with_alias(&self.options.functions, self.alias);
         let name = || Some(self.peek(REQUEST, Role::Function)?.1.as_name());
         own.map(Into::into).or_else(name)
     }
 
     /// Whether an option for one function applies to it.
-    fn is_of(&self, function: &str) -> bool {
-        self.own_name()
+    fn matches_function(&self, function: &str) -> bool {
+        self.original_function_name()
             .is_some_and(|name| self.schema.functions.includes(function, &name))
     }
 
     /// The declared outcomes that are for its function.
-    pub(super) fn outcomes(&self) -> impl Iterator<Item = &'a OutcomeWord> {
+    pub(super) fn outcomes(&self) -> impl Iterator<Item = &'a OutcomeRule> {
         let outcomes = self.options.outcomes.iter();
-        outcomes.filter(|word| word.only_function().is_none_or(|only| self.is_of(only)))
+        outcomes.filter(|rule| {
+            rule.only_function()
+                .is_none_or(|only| self.matches_function(only))
+        })
     }
 
     /// Its sides without the fields that the user ignores for its function, if it has such. The import has only left out those
@@ -248,7 +251,9 @@ impl<'a> ModelEvent<'a> {
         let mut ignored = fields
             .filter(|field| {
                 field.role == Role::Ignore
-                    && field.only_function().is_some_and(|only| self.is_of(only))
+                    && field
+                        .only_function()
+                        .is_some_and(|only| self.matches_function(only))
             })
             .peekable();
         ignored.peek()?;
@@ -283,7 +288,7 @@ impl<'a> ModelEvent<'a> {
     }
 
     /// Its result, if that is true or false.
-    pub(super) fn flag(&self) -> Option<bool> {
+    pub(super) fn boolean_result(&self) -> Option<bool> {
         let flag = self.result()?.0.parse().ok()?;
         self.get(RESPONSE, Role::Value);
         Some(flag)
@@ -311,7 +316,11 @@ impl<'a> ModelEvent<'a> {
         };
         let fields = self.options.fields.iter();
         let mut paths: Vec<_> = fields
-            .filter(|field| field.only_function().is_none_or(|only| self.is_of(only)))
+            .filter(|field| {
+                field
+                    .only_function()
+                    .is_none_or(|only| self.matches_function(only))
+            })
             .filter_map(|field| field.path_with(Role::Output))
             .collect();
         if paths.is_empty() || path.text != "output" {
@@ -321,19 +330,19 @@ impl<'a> ModelEvent<'a> {
     }
 
     /// The first declared outcome that its result has.
-    pub(super) fn outcome_of_result(&self) -> Option<&'a OutcomeWord> {
+    pub(super) fn outcome_of_result(&self) -> Option<&'a OutcomeRule> {
         let paths = LazyCell::new(|| self.paths_of_result());
-        let mut words = self
+        let mut rules = self
             .outcomes()
-            .filter(|word| paths.iter().any(|path| word.is_at(path)));
-        words.find(|word| self.result().is_some_and(|result| word.matches(result)))
+            .filter(|rule| paths.iter().any(|path| rule.is_at(path)));
+        rules.find(|rule| self.result().is_some_and(|result| rule.matches(result)))
     }
 
     /// Takes a success for a rejection, by a result that only its model understands, unless the user has declared that a success.
     pub(super) fn reject_if(&self, is_rejected: bool) {
         let is_declared = || {
             self.outcome_of_result()
-                .is_some_and(|word| *word == word.as_success())
+                .is_some_and(|rule| *rule == rule.as_success())
         };
         if is_rejected && self.ending.get() == Ending::Succeeded && !is_declared() {
             self.ending.set(Ending::Rejected(Rejection::Condition));
@@ -355,9 +364,9 @@ impl<'a> ModelEvent<'a> {
 
     /// Whether the store follows a convention, which matters for this operation.
     pub(super) fn follows(&self, convention: Convention) -> bool {
-        let mut possible = self.possible.borrow_mut();
-        if !possible.contains(&convention) {
-            possible.push(convention);
+        let mut candidate_conventions = self.candidate_conventions.borrow_mut();
+        if !candidate_conventions.contains(&convention) {
+            candidate_conventions.push(convention);
         }
         self.options.conventions.contains(&convention)
     }
@@ -408,7 +417,7 @@ impl<'a> ModelEvent<'a> {
                     || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "\"OK\"" | "[]")
                     || path.name == "input"
                     || self.is_within_list(path, value)
-                    || self.outcomes().any(|word| word.explains(&path.text, value));
+                    || self.outcomes().any(|rule| rule.explains(&path.text, value));
                 let repeats = |side| {
                     self.fields(side).any(|(other, its)| {
                         other.is_read[side].get() && other.role == path.role && its == value
@@ -423,7 +432,7 @@ impl<'a> ModelEvent<'a> {
 }
 
 /// The error for a function that a model lacks.
-pub(super) fn unknown<T>(functions: &str) -> Result<T, String> {
+pub(super) fn unknown_function_error<T>(functions: &str) -> Result<T, String> {
     Err(format!(
         "this model has the functions {functions}; map your name to one of them with --function FUNCTION=NAME, or choose another --model, which may be a file of your own"
     ))

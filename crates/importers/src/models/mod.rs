@@ -270,7 +270,7 @@ impl BuiltIn {
         let unread = unread.chain(schema.paths.iter().filter(|path| path.has_open_texts.get()));
         let other_roles = model.other_roles(&schema).into_iter().collect();
         let has_errors = schema.paths.iter().any(|path| path.name == "err");
-        let mut conventions = reader.possible.into_inner();
+        let mut conventions = reader.candidate_conventions.into_inner();
         conventions
             .retain(|convention| options.leaves_open(*convention) && model.allows(*convention));
         // A convention that explains results is better advice than one that ignores them.
@@ -356,7 +356,7 @@ struct Reader<'o> {
     schema: Schema<'o>,
     keys: NameTable,
     is_lock: bool,
-    possible: RefCell<Vec<Convention>>,
+    candidate_conventions: RefCell<Vec<Convention>>,
 }
 
 impl<'o> Reader<'o> {
@@ -366,7 +366,7 @@ impl<'o> Reader<'o> {
             schema: Schema::new(options, is_lock, history),
             is_lock,
             keys: NameTable::default(),
-            possible: RefCell::default(),
+            candidate_conventions: RefCell::default(),
         }
     }
 
@@ -399,7 +399,7 @@ impl<'o> Reader<'o> {
                 schema: &self.schema,
                 sides: &sides,
                 options: self.options,
-                possible: &self.possible,
+                candidate_conventions: &self.candidate_conventions,
                 ending: ending.into(),
                 key: 0,
                 alias: operation.action.alias,
@@ -409,8 +409,8 @@ impl<'o> Reader<'o> {
             let kept = event.without_ignored();
             event.sides = kept.as_ref().unwrap_or(&sides);
             if ending != Ending::Failed {
-                let [requested, returned] =
-                    [REQUEST, RESPONSE].map(|side| event.given(side, Role::Key).map(Raw::as_name));
+                let [requested, returned] = [REQUEST, RESPONSE]
+                    .map(|side| event.get_non_null(side, Role::Key).map(Raw::as_name));
                 let key = requested
                     .as_deref()
                     .or(returned.as_deref())

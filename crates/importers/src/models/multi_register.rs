@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 
 use super::{
     Convention, Decode,
-    event::{ModelEvent, REQUEST, RESPONSE, unknown, value},
+    event::{ModelEvent, REQUEST, RESPONSE, unknown_function_error, value},
     shared_array::{Array, SharedArrays},
     written::ValueUses,
 };
@@ -152,7 +152,7 @@ impl MultiRegister {
         let writes = match &*plain(verb) {
             "r" | "read" | "get" => false,
             "w" | "write" | "put" => true,
-            _ => return unknown("txn, read and write"),
+            _ => return unknown_function_error("txn, read and write"),
         };
         let register = self.registers.number(key.trim_start_matches(':'));
         self.states.allow(register);

@@ -14,7 +14,9 @@ use sibcheck_checkers::{
 
 use super::{
     BuiltIn, Convention, Decode, UntestedReason,
-    event::{CanonicalValue, ModelEvent, REQUEST, RESPONSE, VersionToken, unknown, value},
+    event::{
+        CanonicalValue, ModelEvent, REQUEST, RESPONSE, VersionToken, unknown_function_error, value,
+    },
     schema::Schema,
 };
 use crate::import::{
@@ -119,7 +121,7 @@ impl Mutex {
         }
         let convention = Convention::IgnoresOtherReleases;
         !acquires
-            && (was_in_doubt && event.flag().is_none() && event.follows(convention)
+            && (was_in_doubt && event.boolean_result().is_none() && event.follows(convention)
                 || event.options.conventions.contains(&convention))
     }
 }
@@ -222,7 +224,7 @@ fn named_owner<'a>(event: &ModelEvent<'a>) -> Option<Raw<'a>> {
         || path.text.starts_with("value.")
         || !event.is_record()
         || event.schema.declares(Role::Owner);
-    is_of_request.then(|| event.given(REQUEST, Role::Owner))?
+    is_of_request.then(|| event.get_non_null(REQUEST, Role::Owner))?
 }
 
 impl Decode for Mutex {
@@ -230,7 +232,7 @@ impl Decode for Mutex {
         let acquires = match &*event.function() {
             "acquire" | "lock" | "trylock" => true,
             "release" | "unlock" => false,
-            _ => return unknown("acquire and release"),
+            _ => return unknown_function_error("acquire and release"),
         };
         let [counts, renews] =
             [Convention::Reentrant, Convention::Renewable].map(|each| event.follows(each));
@@ -239,16 +241,16 @@ impl Decode for Mutex {
         let named = named_owner(event);
         self.has_client_owners |= clients_own && named.is_none();
         let client = clients_own
-            .then(|| event.given(REQUEST, Role::Client))
+            .then(|| event.get_non_null(REQUEST, Role::Client))
             .flatten();
         self.lacks_owners |= clients_own && named.or(client).is_none();
-        let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
+        let mut token = event.get_non_null(if acquires { RESPONSE } else { REQUEST }, Role::Token);
         let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);
         if let Some(flag @ Raw("true" | "false" | "\"t\"" | "\"f\"")) = returned {
             event.get(RESPONSE, Role::Value);
             event.reject_if(is_false(flag));
         } else if acquires && self.kind == BuiltIn::FencedMutex {
-            token = token.or(event.given(RESPONSE, Role::Value));
+            token = token.or(event.get_non_null(RESPONSE, Role::Value));
         } else {
             event.reject_if(event.get(RESPONSE, Role::Output).is_some_and(|result| {
                 matches!(result.0, "false" | "\"f\"")

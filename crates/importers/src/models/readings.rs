@@ -4,7 +4,7 @@ use super::{
     event::{REQUEST, RESPONSE},
     schema::{Path, Schema},
 };
-use crate::import::{FieldRole, OtherRoles, OutcomeWord, mapping::roles::Role};
+use crate::import::{FieldRole, OtherRoles, OutcomeRule, mapping::roles::Role};
 
 /// A way in which correct stores differ.
 #[derive(
@@ -93,7 +93,7 @@ pub struct Options {
     /// The roles of fields.
     pub fields: Vec<FieldRole>,
     /// The declared outcomes, which the import has applied.
-    pub outcomes: Vec<OutcomeWord>,
+    pub outcomes: Vec<OutcomeRule>,
     /// The declared names of functions, which the import has replaced.
     pub functions: Vec<FieldRole>,
     /// The value that stands for none, as JSON.

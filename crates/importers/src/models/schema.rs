@@ -20,7 +20,7 @@ use crate::import::{
         layout::is_arguments,
         numbering::{INDEX, Numbering},
         outcome::plain,
-        outcome_words::is_in_result,
+        outcome_rules::is_in_result,
         roles::Role,
     },
 };

@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 
 use super::{
     Decode,
-    event::{ModelEvent, REQUEST, unknown, value},
+    event::{ModelEvent, REQUEST, unknown_function_error, value},
     set_responses::{Responses, ignoring_size},
     settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
@@ -246,7 +246,7 @@ impl Decode for Set {
                     )?),
                 )
             }
-            _ => return unknown("add, remove, contains and read"),
+            _ => return unknown_function_error("add, remove, contains and read"),
         };
         match (&request, found) {
             (

@@ -18,7 +18,7 @@ use super::{
     event::{ModelEvent, REQUEST, RESPONSE},
 };
 use crate::import::{
-    FieldRole, OutcomeWord, is_result_field,
+    FieldRole, OutcomeRule, is_result_field,
     mapping::{outcome::plain, roles::Role},
 };
 
@@ -52,12 +52,12 @@ fn is_yes(result: Raw<'_>) -> Option<bool> {
 }
 
 /// The rejections that the user has declared.
-fn rejections<'a>(event: &ModelEvent<'a>) -> impl Iterator<Item = &'a OutcomeWord> {
+fn rejections<'a>(event: &ModelEvent<'a>) -> impl Iterator<Item = &'a OutcomeRule> {
     event
         .options
         .outcomes
         .iter()
-        .filter(|word| word.is_rejection())
+        .filter(|rule| rule.is_rejection())
 }
 
 /// The plain name of a function.
@@ -98,7 +98,7 @@ pub(super) fn ignoring_size(event: &ModelEvent<'_>) -> Option<FieldRole> {
         return None;
     }
     let role = FieldRole::new(Role::Ignore, event.paths_of_result().first()?);
-    Some(role.only_for(&event.own_name()?))
+    Some(role.only_for(&event.original_function_name()?))
 }
 
 impl Responses {
@@ -144,7 +144,7 @@ impl Responses {
         self.by_result(event).or_else(|| {
             let function = event.function();
             let summary = event.response().and(self.0.get(&function))?;
-            let is_declared = || summary.rejects && event.outcomes().any(OutcomeWord::is_rejection);
+            let is_declared = || summary.rejects && event.outcomes().any(OutcomeRule::is_rejection);
             let is_known = match &*function {
                 "add" | "insert" => is_declared(),
                 "remove" | "delete" => summary.misses || is_declared(),
@@ -158,7 +158,7 @@ impl Responses {
     fn by_result(&self, event: &ModelEvent<'_>) -> Option<bool> {
         let function = event.function();
         let result = event.get(RESPONSE, Role::Output);
-        if let Some(flag) = event.flag()
+        if let Some(flag) = event.boolean_result()
             && event.has_read()
         {
             let convention = Convention::ReturnsNoValue;
@@ -197,7 +197,7 @@ impl Responses {
                     .fields
                     .iter()
                     .filter_map(|field| field.path_with(Role::Output))
-                    .any(|path| rejections(event).any(|word| word.is_at(path)));
+                    .any(|path| rejections(event).any(|rule| rule.is_at(path)));
             return result
                 .filter(|count| counts && matches!(count.0, "0" | "1"))
                 .and_then(means_yes);

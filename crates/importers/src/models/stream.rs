@@ -17,7 +17,9 @@ use sibcheck_checkers::{
 use super::{
     Convention, Decode, Options,
     conditions::{existence, has_declared_text, is_forced},
-    event::{CanonicalValue, ModelEvent, REQUEST, RESPONSE, integer, unknown, value},
+    event::{
+        CanonicalValue, ModelEvent, REQUEST, RESPONSE, integer, unknown_function_error, value,
+    },
     schema::Schema,
     sentinels::Sentinels,
     written::ValueUses,
@@ -241,7 +243,7 @@ impl Stream {
     fn decode_append(&mut self, event: &ModelEvent<'_>) -> Result<Option<StreamRequest>, String> {
         let (expected, if_present) = conditions(event)?;
         let given = event.value(REQUEST)?;
-        event.reject_if(event.flag() == Some(false));
+        event.reject_if(event.boolean_result() == Some(false));
         // The conventions say what -1 means.
         if event
             .peek(REQUEST, Role::Condition)
@@ -310,7 +312,7 @@ impl Stream {
             end = end.saturating_add(1);
         }
         let least = if end == from { 0 } else { end };
-        let Some(limit) = event.given(REQUEST, Role::Limit) else {
+        let Some(limit) = event.get_non_null(REQUEST, Role::Limit) else {
             return Ok(StreamRequest::Length(least, end));
         };
         // A limit of 0 or less stands for none.
@@ -359,7 +361,7 @@ fn size_at(version: Raw<'_>, event: &ModelEvent<'_>) -> Result<Option<Size>, Str
 
 /// The offset with a role, counted from 0.
 fn offset(event: &ModelEvent<'_>, side: usize, role: Role) -> Result<Option<i128>, String> {
-    let given = event.given(side, role).map(integer).transpose().map_err(|problem| {
+    let given = event.get_non_null(side, role).map(integer).transpose().map_err(|problem| {
         format!("{problem}; an offset counts records; if this field is another kind of position, give --field ignore=PATH")
     })?;
     Ok(given.map(|number| number.saturating_sub(event.follows(Convention::OffsetsFromOne).into())))
@@ -367,7 +369,7 @@ fn offset(event: &ModelEvent<'_>, side: usize, role: Role) -> Result<Option<i128
 
 /// The size that an append expects.
 fn expected_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
-    let given = event.given(REQUEST, Role::ExpectedLength);
+    let given = event.get_non_null(REQUEST, Role::ExpectedLength);
     let has_condition = event.schema.declares(Role::Condition);
     match if has_condition { None } else { given } {
         Some(Raw("-1")) if event.follows(Convention::MinusOneIsAny) => Ok(None),
@@ -380,9 +382,11 @@ fn expected_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
         }
         Some(length) => Ok(Some(Size::Records(integer(length)?))),
         None => {
-            let version = event.given(REQUEST, Role::Condition).filter(|version| {
-                version.0 != "\"*\"" && !has_declared_text(event, Role::Condition)
-            });
+            let version = event
+                .get_non_null(REQUEST, Role::Condition)
+                .filter(|version| {
+                    version.0 != "\"*\"" && !has_declared_text(event, Role::Condition)
+                });
             let Some(version) = version else {
                 return Ok(None);
             };
@@ -416,14 +420,14 @@ fn new_size(event: &ModelEvent<'_>) -> Result<Option<Size>, String> {
         return Ok(None);
     }
     event
-        .given(RESPONSE, Role::Version)
+        .get_non_null(RESPONSE, Role::Version)
         .map_or(Ok(None), |version| size_at(version, event))
 }
 
 /// The size that an append of `count` records has found, if its result is a number. That is the new version, which is usually the length.
 fn size_by_result(event: &ModelEvent<'_>, count: i128) -> Option<Size> {
     let result = event.response().and(event.result())?;
-    let is_outcome = event.outcomes().any(|word| word.matches(result));
+    let is_outcome = event.outcomes().any(|rule| rule.matches(result));
     if is_outcome || integer(result).is_err() {
         return None;
     }
@@ -456,13 +460,13 @@ impl Decode for Stream {
             "read" | "length" | "tail" | "checktail" | "version" if !event.has_read() => {
                 return Ok(None);
             }
-            "read" if event.given(REQUEST, Role::From) == Some(Raw("\"start\"")) => {
+            "read" if event.get_non_null(REQUEST, Role::From) == Some(Raw("\"start\"")) => {
                 self.read(0, event)?
             }
             "read" => {
                 let from = offset(event, REQUEST, Role::From)?;
                 // Where offsets begin at 1, 0 also means the beginning.
-                let is_start = event.given(REQUEST, Role::From) == Some(Raw("0"));
+                let is_start = event.get_non_null(REQUEST, Role::From) == Some(Raw("0"));
                 let from = if is_start { 0 } else { from.unwrap_or(0) };
                 if from < 0 {
                     return Err("a negative offset may count from the end, or mean the beginning; record the position, or give --field ignore=PATH if all reads start at the beginning".to_owned());
@@ -486,7 +490,7 @@ impl Decode for Stream {
                 };
                 StreamRequest::Version(size.unwrap_or(Size::Records(0)))
             }
-            _ => return unknown("append, read, length and version"),
+            _ => return unknown_function_error("append, read, length and version"),
         };
         Ok(Some((request, event.response())))
     }

@@ -7,7 +7,7 @@ use sibcheck_checkers::history::Tombstones;
 
 use super::Options;
 use crate::{
-    import::{FieldRole, OtherRoles, OutcomeWord, Role},
+    import::{FieldRole, OtherRoles, OutcomeRule, Role},
     models::{BuiltIn, Convention},
 };
 use sibcheck_base::outside::Outside;
@@ -26,7 +26,7 @@ pub(super) enum Flag {
     Model(BuiltIn),
     Convention(Convention),
     Field(FieldRole),
-    Outcome(OutcomeWord),
+    Outcome(OutcomeRule),
 }
 
 impl Flag {
@@ -60,7 +60,7 @@ impl fmt::Display for Flag {
             Self::Object(name) => write!(f, "--object {name}"),
             Self::Model(model) => write!(f, "--model {model}"),
             Self::Convention(convention) => write!(f, "--convention {convention}"),
-            Self::Outcome(word) => write!(f, "--outcome {}", quoted(word)),
+            Self::Outcome(rule) => write!(f, "--outcome {}", quoted(rule)),
             Self::Field(field) => {
                 let text = field.to_string();
                 let (role, path) = text.split_once('=').unwrap_or_default();
@@ -100,7 +100,7 @@ impl Options<'_> {
                 Flag::Model(model) => all.model = Some(model),
                 Flag::Convention(convention) => all.conventions.push(convention),
                 Flag::Field(field) => all.fields.push(field),
-                Flag::Outcome(word) => all.outcomes.push(word),
+                Flag::Outcome(rule) => all.outcomes.push(rule),
             }
         }
         all
@@ -130,7 +130,7 @@ impl Alternatives {
 impl From<&OtherRoles> for Alternatives {
     fn from(roles: &OtherRoles) -> Self {
         let flag = |field: &FieldRole| match (field.outcome(), field.absent()) {
-            (Some(word), _) => Flag::Outcome(word.clone()),
+            (Some(rule), _) => Flag::Outcome(rule.clone()),
             (_, Some(value)) => Flag::Absent(value.clone()),
             _ => Flag::Field(field.clone()),
         };

@@ -4,7 +4,7 @@ use sibcheck_checkers::{Claim, history::Status, sequential::SequentialHistory};
 
 use super::{Error, HistoryVerdicts, Input, Options, OwnModel, files, reading::Reading};
 use crate::{
-    import::{Format, OutcomeWord, Remark, Role, pipeline::ParsedFile},
+    import::{Format, OutcomeRule, Remark, Role, pipeline::ParsedFile},
     models::{self, BuiltIn, Convention, ModelResult},
 };
 use sibcheck_base::outside::Outside;
@@ -155,7 +155,7 @@ fn limits(model: BuiltIn, options: &models::Options, result: &ModelResult) -> Ve
     }
     if is_violated
         && model == BuiltIn::Set
-        && options.outcomes.iter().any(OutcomeWord::is_rejection)
+        && options.outcomes.iter().any(OutcomeRule::is_rejection)
     {
         assume(
             "rejections_show_elements",

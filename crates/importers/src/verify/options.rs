@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 use super::{ClaimOrLevel, Error, Input};
 use crate::{
     import::{
-        self, FieldRole, Filter, OutcomeWord, Role,
+        self, FieldRole, Filter, OutcomeRule, Role,
         mapping::{
             hints::{Hint, Hints},
             outcome::plain,
@@ -71,7 +71,7 @@ pub struct Options<'a> {
     /// The meanings of the names of functions.
     pub functions: Vec<FieldRole>,
     /// The meanings of statuses and errors.
-    pub outcomes: Vec<OutcomeWord>,
+    pub outcomes: Vec<OutcomeRule>,
     /// How the file is read.
     pub import: import::Options,
     /// Whether keys may have values before the history begins.
@@ -111,23 +111,23 @@ impl Options<'_> {
     }
 
     /// The declared outcomes. Of two for one text, the later counts, or that for fewer functions.
-    pub(super) fn outcomes(&self) -> impl Iterator<Item = &OutcomeWord> {
-        let is_exception = |word: &&OutcomeWord| {
+    pub(super) fn outcomes(&self) -> impl Iterator<Item = &OutcomeRule> {
+        let is_exception = |rule: &&OutcomeRule| {
             self.outcomes
                 .iter()
-                .any(|other| word.is_exception_to(other))
+                .any(|other| rule.is_exception_to(other))
         };
         let (mut exceptions, others): (Vec<_>, Vec<_>) =
             self.outcomes.iter().partition(is_exception);
-        exceptions.sort_by_key(|word| {
+        exceptions.sort_by_key(|rule| {
             self.outcomes
                 .iter()
-                .any(|other| other.is_exception_to(word))
+                .any(|other| other.is_exception_to(rule))
         });
-        exceptions.into_iter().chain(others).map(|word| {
+        exceptions.into_iter().chain(others).map(|rule| {
             let mut all = self.outcomes.iter();
-            all.rfind(|other| other.as_success() == word.as_success())
-                .unwrap_or(word)
+            all.rfind(|other| other.as_success() == rule.as_success())
+                .unwrap_or(rule)
         })
     }
 

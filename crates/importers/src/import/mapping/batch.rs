@@ -13,7 +13,7 @@ use super::{
     nemesis::NemesisEvent,
     numbering::Numbering,
     outcome::CompletionSource,
-    outcome_words::{DECLARED_SUCCESS, is_result_field},
+    outcome_rules::{DECLARED_SUCCESS, is_result_field},
     records, verbatim,
     words::Word,
 };

@@ -8,7 +8,7 @@ use super::{
     columns::Column,
     fields::Fields,
     outcome::{self, CompletionSource, EventKind},
-    outcome_words::{OutcomeWord, is_in_result},
+    outcome_rules::{OutcomeRule, is_in_result},
     roles::{FieldRole, Role, find},
 };
 
@@ -101,9 +101,9 @@ impl<'e> DeclaredEvent<'e> {
     }
 
     /// Whether a field is only false or null because its operation has failed, and so shows nothing of what was found.
-    fn is_left_empty(&self, word: &OutcomeWord, value: Raw<'_>) -> bool {
+    fn is_left_empty(&self, rule: &OutcomeRule, value: Raw<'_>) -> bool {
         if !matches!(value.0, "false" | "null")
-            || [word.as_failure(), word.as_unknown()].contains(word)
+            || [rule.as_failure(), rule.as_unknown()].contains(rule)
         {
             return false;
         }
@@ -121,9 +121,9 @@ impl<'e> DeclaredEvent<'e> {
             let key = key.filter(|key| outcome::is_of_transport(key));
             let error = key.map_or(error.to_owned(), |key| error.replacen(&*key, "", 1));
             outcome::is_of_transport(&error)
-                && (self.is_read || !word.is_rejection() || !error.contains("refused"))
+                && (self.is_read || !rule.is_rejection() || !error.contains("refused"))
         };
-        let needs_success = (self.is_read || *word == word.as_success()) && value.is_null();
+        let needs_success = (self.is_read || *rule == rule.as_success()) && value.is_null();
         [self.given, &self.declared_ending()]
             .into_iter()
             .any(|fields| {
@@ -137,7 +137,7 @@ impl<'e> DeclaredEvent<'e> {
         let mut found = self.found.iter().filter(|(field, value)| {
             field
                 .outcome()
-                .is_some_and(|word| !self.is_left_empty(word, *value))
+                .is_some_and(|rule| !self.is_left_empty(rule, *value))
         });
         let status = found.find_map(|(field, value)| field.outcome()?.status(*value, self.is_read));
         if let Some(status) = status {

@@ -13,7 +13,7 @@ use super::{
     micro_ops::first_verb,
     moment::Moment,
     outcome::{self, CompletionSource},
-    outcome_words::has_synonyms,
+    outcome_rules::has_synonyms,
     roles::is_old_field,
     spelling::Key,
     words::Word,

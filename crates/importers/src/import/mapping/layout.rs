@@ -25,7 +25,7 @@ use super::{
     micro_ops::first_verb,
     misfits::Misfits,
     outcome::{CompletionSource, EventKind, plain},
-    outcome_words::{OutcomeWord, is_in_result, is_result_field},
+    outcome_rules::{OutcomeRule, is_in_result, is_result_field},
     roles::{FieldRole, Meaning, Role, find, names_field},
 };
 use crate::import::{
@@ -311,10 +311,10 @@ impl Layout {
             }
             let by_role = || self.error(field.outcome()?, given, object);
             let value = outside.or(in_result).or_else(by_role).or_else(|| {
-                let word = field.outcome().filter(|word| word.is_empty_result())?;
+                let rule = field.outcome().filter(|rule| rule.is_empty_result())?;
                 // Other events lack a result anyway, or have it as their value.
                 let is_of_reads = |name| self.names.is_read(name);
-                let is_left_out = word.function.as_deref().is_some_and(is_of_reads)
+                let is_left_out = rule.function.as_deref().is_some_and(is_of_reads)
                     && !given.columns().has(Column::Value);
                 (is_record || is_left_out).then(|| "null".into())
             })?;
@@ -330,11 +330,11 @@ impl Layout {
     /// in a result within Porcupine's output by its own name.
     fn error<'t>(
         &self,
-        word: &OutcomeWord,
+        rule: &OutcomeRule,
         given: &'t Fields,
         object: Raw<'t>,
     ) -> Option<Cow<'t, str>> {
-        Column::named(&word.path).filter(|(column, _)| *column == Column::Error)?;
+        Column::named(&rule.path).filter(|(column, _)| *column == Column::Error)?;
         let output = given.get(Column::Output);
         let mut paths = self
             .declared()
@@ -343,7 +343,7 @@ impl Layout {
         declared.or_else(|| {
             let mut members = input_of(given).and(output)?.fields();
             let (_, result) = members.find(|(name, _)| is_result_field(name))?;
-            find(result, &word.path)
+            find(result, &rule.path)
         })
     }
 
@@ -440,8 +440,8 @@ impl Layout {
                 |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
                 // A model gets all fields.
-                Some(Meaning::Outcome(word)) => {
-                    word.explains(&name, value)
+                Some(Meaning::Outcome(rule)) => {
+                    rule.explains(&name, value)
                         && column.is_none()
                         && !self.is_verbatim
                         && self.names.is_for(field, event.function)

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use sibcheck_checkers::raw_json::Raw;
 
-use super::{columns::Column, fields::Fields, outcome_words::OutcomeWord, roles::FieldRole};
+use super::{columns::Column, fields::Fields, outcome_rules::OutcomeRule, roles::FieldRole};
 
 /// The most items of a list that are examined. A list of arguments is short, and records are alike.
 const MAX_ITEMS: usize = 8;
@@ -17,7 +17,7 @@ pub(crate) const fn is_data(column: Option<(Column, usize)>) -> bool {
 /// The paths that have declared roles, and the outcomes that account for some values of others.
 pub(crate) struct DeclaredPaths<'d> {
     paths: Vec<&'d str>,
-    outcomes: Vec<&'d OutcomeWord>,
+    outcomes: Vec<&'d OutcomeRule>,
 }
 
 impl<'d> DeclaredPaths<'d> {
@@ -67,7 +67,7 @@ impl<'d> DeclaredPaths<'d> {
             if self.lead_into(&path) {
                 self.add_other_members(fields, &path, value);
             } else if !self.rests(&path).any(str::is_empty)
-                && !self.outcomes.iter().any(|word| word.explains(&path, value))
+                && !self.outcomes.iter().any(|rule| rule.explains(&path, value))
             {
                 fields.add_as(&path, None, value);
             }

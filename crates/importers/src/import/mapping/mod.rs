@@ -19,7 +19,7 @@ pub(crate) mod moment;
 pub(crate) mod nemesis;
 pub(crate) mod numbering;
 pub(crate) mod outcome;
-pub(crate) mod outcome_words;
+pub(crate) mod outcome_rules;
 pub(crate) mod records;
 pub(crate) mod roles;
 pub(crate) mod spelling;

@@ -9,7 +9,7 @@ use strum::VariantNames;
 use super::{
     columns::{Column, without_colons},
     outcome::plain,
-    outcome_words::OutcomeWord,
+    outcome_rules::OutcomeRule,
 };
 
 /// What a field says. `docs/reference/field-options.md` describes each.
@@ -147,16 +147,16 @@ pub struct FieldRole {
 pub(crate) enum Meaning {
     /// The function that is named by the path stands for this one.
     Function(String),
-    Outcome(OutcomeWord),
+    Outcome(OutcomeRule),
     /// This value of a register stands for none.
     Absent(Json),
 }
 
-impl From<OutcomeWord> for FieldRole {
-    fn from(word: OutcomeWord) -> Self {
+impl From<OutcomeRule> for FieldRole {
+    fn from(rule: OutcomeRule) -> Self {
         Self {
-            meaning: Some(Meaning::Outcome(word.clone())),
-            ..Self::new(Role::Status, &word.path)
+            meaning: Some(Meaning::Outcome(rule.clone())),
+            ..Self::new(Role::Status, &rule.path)
         }
     }
 }
@@ -178,8 +178,8 @@ impl FieldRole {
 
     /// The same for one function.
     pub(crate) fn only_for(self, function: &str) -> Self {
-        if let Some(word) = self.outcome() {
-            return word.clone().only_for(function).into();
+        if let Some(rule) = self.outcome() {
+            return rule.clone().only_for(function).into();
         }
         Self {
             function: Some(function.to_owned()),
@@ -277,16 +277,16 @@ impl FieldRole {
     }
 
     /// The outcome, if it declares one.
-    pub(crate) const fn outcome(&self) -> Option<&OutcomeWord> {
+    pub(crate) const fn outcome(&self) -> Option<&OutcomeRule> {
         match &self.meaning {
-            Some(Meaning::Outcome(word)) => Some(word),
+            Some(Meaning::Outcome(rule)) => Some(rule),
             _ => None,
         }
     }
 
     /// The only function to which it applies, if it has one.
     pub(crate) fn only_function(&self) -> Option<&str> {
-        let of_outcome = self.outcome().and_then(|word| word.function.as_deref());
+        let of_outcome = self.outcome().and_then(|rule| rule.function.as_deref());
         self.function.as_deref().or(of_outcome)
     }
 

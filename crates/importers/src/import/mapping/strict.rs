@@ -7,7 +7,7 @@ use super::{
     event::Function,
     layout::Layout,
     outcome::{self, EventKind, plain},
-    outcome_words::OUTCOMES,
+    outcome_rules::OUTCOMES,
 };
 use sibcheck_base::outside::Outside;
 

@@ -16,7 +16,7 @@ use super::{
     fields::Fields,
     moment::Moment,
     outcome::{self, CompletionSource, is_error},
-    outcome_words::DECLARED_SUCCESS,
+    outcome_rules::DECLARED_SUCCESS,
     records,
     spelling::Key,
 };

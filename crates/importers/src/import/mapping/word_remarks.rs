@@ -5,11 +5,11 @@ use sibcheck_checkers::{display, ending::Ending, raw_json::Raw};
 use super::{
     layout::Layout,
     outcome,
-    outcome_words::is_result_field,
+    outcome_rules::is_result_field,
     words::{MAX_WORDS, Meaning, WordCounts},
 };
 use crate::import::{
-    FieldRole, OtherRoles, OutcomeWord, Remark, Role,
+    FieldRole, OtherRoles, OutcomeRule, Remark, Role,
     pairing::{Operations, RecordedOperation},
 };
 use sibcheck_base::outside::Outside;
@@ -34,10 +34,10 @@ pub(crate) fn remarks(all: &Operations, layout: &Layout) -> Vec<Remark> {
         let is_result = is_result_field(path) || path == "value";
         let path = path_in_file(path, layout);
         let outcomes = layout.declared().filter_map(FieldRole::outcome);
-        let outcomes: Vec<_> = outcomes.filter(|word| word.is_at(path)).collect();
+        let outcomes: Vec<_> = outcomes.filter(|rule| rule.is_at(path)).collect();
         for (text, counts) in texts {
             let json = serde_json::json!(text).to_string();
-            let is_declared = outcomes.iter().any(|word| word.matches(Raw(&json)));
+            let is_declared = outcomes.iter().any(|rule| rule.matches(Raw(&json)));
             let may_be_usual = *meaning != Meaning::Rejected || !outcomes.is_empty() || !is_result;
             let is_no_outcome = is_of_success
                 && (is_result && is_data(all, text) || may_be_usual && is_usual(all, counts));
@@ -85,9 +85,9 @@ fn is_usual(all: &Operations, counts: &WordCounts) -> bool {
 }
 
 fn remark(path: &str, text: &str, meaning: Meaning) -> Remark {
-    let rejection = OutcomeWord::rejection(path, text);
+    let rejection = OutcomeRule::rejection(path, text);
     let (assumed, other) = match meaning {
-        Meaning::AbsentKey => (rejection.as_unknown(), OutcomeWord::absence(path, text)),
+        Meaning::AbsentKey => (rejection.as_unknown(), OutcomeRule::absence(path, text)),
         Meaning::FalseCondition => (rejection.as_unknown(), rejection),
         _ if outcome::is_of_transport(text) && !text.contains("reject") => {
             (rejection.as_success(), rejection.as_unknown())

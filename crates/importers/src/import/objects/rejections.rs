@@ -6,18 +6,18 @@
 use sibcheck_checkers::{display, raw_json::Raw};
 
 use super::absent::is_word_for_none;
-use crate::import::{OutcomeWord, mapping::outcome::result_ending};
+use crate::import::{OutcomeRule, mapping::outcome::result_ending};
 
 /// Whether a result may be a found value. Those with which recorders fill an empty field are not, nor are declared outcomes
 /// and echoes of the `request`'s values.
 pub(crate) fn may_be_found<'r, 'w>(
     result: Raw<'_>,
     request: impl IntoIterator<Item = Raw<'r>>,
-    mut outcomes: impl Iterator<Item = &'w OutcomeWord>,
+    mut outcomes: impl Iterator<Item = &'w OutcomeRule>,
 ) -> bool {
     let is_echo = |own: Raw<'_>| own.to_json_with(true) == result.to_json_with(true);
     !matches!(result.0, "null" | "\"\"" | "0" | "true" | "false")
-        && !outcomes.any(|word| word.matches(result))
+        && !outcomes.any(|rule| rule.matches(result))
         && !request.into_iter().any(is_echo)
 }
 

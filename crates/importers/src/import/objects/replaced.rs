@@ -21,7 +21,7 @@ use super::{
     rejections::{may_be_found, remark_on_unwritten},
 };
 use crate::import::{
-    OutcomeWord, Remark,
+    OutcomeRule, Remark,
     mapping::{event::Function, outcome::result_ending},
     pairing::{Operations, RecordedOperation},
 };
@@ -147,7 +147,7 @@ pub(crate) struct Swaps<'a> {
     pub(crate) absent: Option<&'a Json>,
     /// The value before any write, and the declared outcomes.
     pub(crate) initial: Option<&'a Json>,
-    pub(crate) outcomes: Vec<&'a OutcomeWord>,
+    pub(crate) outcomes: Vec<&'a OutcomeRule>,
 }
 
 impl Swaps<'_> {

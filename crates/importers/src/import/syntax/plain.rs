@@ -110,7 +110,7 @@ pub fn write_registers(history: &RegisterHistory, mut writer: impl Write) -> io:
     };
     serde_json::to_writer(&mut writer, &header)?;
     writer.write_all(b"\n")?;
-    let mut names = EventNames::of(history);
+    let mut names = ClientAliases::of(history);
     for (_, completes, op) in events(history) {
         let line = if completes {
             let client = names.completed(op);
@@ -141,7 +141,7 @@ fn events(history: &RegisterHistory) -> Vec<(Time, bool, OpId)> {
 }
 
 /// The client names under which operations are written.
-struct EventNames<'h> {
+struct ClientAliases<'h> {
     history: &'h RegisterHistory,
     /// For each client the names that it uses, its own first, each with the last operation invoked
     /// under it.
@@ -149,7 +149,7 @@ struct EventNames<'h> {
     taken: BTreeSet<Name>,
 }
 
-impl<'h> EventNames<'h> {
+impl<'h> ClientAliases<'h> {
     fn of(history: &'h RegisterHistory) -> Self {
         Self {
             history,

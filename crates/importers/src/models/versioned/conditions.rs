@@ -126,7 +126,7 @@ impl VersionedModel {
         if is_hash && event.follows(Convention::UnseenTagIsAbsent) {
             NULL
         } else {
-            event.unless_absent(raw)
+            event.null_if_absent(raw)
         }
     }
 

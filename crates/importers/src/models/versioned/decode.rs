@@ -13,7 +13,7 @@ use crate::{
         OtherRoles,
         mapping::{
             outcome::{is_false, result_ending},
-            outcome_words::is_in_result,
+            outcome_rules::is_in_result,
             roles::Role,
         },
         objects::absent::is_word_for_none,
@@ -22,7 +22,8 @@ use crate::{
         Convention, Decode, UntestedReason,
         conditions::{existence, has_declared_text, is_forced, number_within},
         event::{
-            CanonicalValue, ModelEvent, NULL, REQUEST, RESPONSE, VersionToken, unknown, value,
+            CanonicalValue, ModelEvent, NULL, REQUEST, RESPONSE, VersionToken,
+            unknown_function_error, value,
         },
         readings::other_versions,
         schema::{Path, Schema},
@@ -46,7 +47,7 @@ fn has_weak_tag(event: &ModelEvent<'_>, side: usize, role: Role) -> bool {
 /// Whether a test for a key has found it.
 fn contains(event: &ModelEvent<'_>) -> Result<bool, String> {
     let flag = |raw: Raw<'_>| matches!(raw.0, "true" | "false" | "1" | "0").then(|| !is_false(raw));
-    let result = event.result().or(event.given(RESPONSE, Role::Value));
+    let result = event.result().or(event.get_non_null(RESPONSE, Role::Value));
     // A record may have its result in the place of a value.
     let requested = event.peek(REQUEST, Role::Value).map(|(_, value)| value);
     if requested.is_some_and(|value| !value.is_null() && Some(value) != result) {
@@ -67,7 +68,7 @@ impl VersionedModel {
     /// The version with a role, unless it stands for any.
     fn version(&mut self, event: &ModelEvent<'_>, side: usize, role: Role) -> Option<VersionToken> {
         let raw = event
-            .given(side, role)
+            .get_non_null(side, role)
             .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
         let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
         let are_tags = event.schema.declares(Role::Etag) && !event.schema.etags_increase();
@@ -117,7 +118,7 @@ impl VersionedModel {
             Some(Raw("\"\"")) if returned == Some(&ABSENT) => Raw::NULL,
             _ => event.value(RESPONSE)?,
         };
-        let found = event.unless_absent(raw);
+        let found = event.null_if_absent(raw);
         let has_only_version = raw.is_null()
             && returned.is_some_and(|version| *version != ABSENT)
             && !(has_header && name.is_some_and(|path| path.name == "revision"));
@@ -284,7 +285,7 @@ impl VersionedModel {
         let function = Responses::position(&mut self.responses, event);
         let responses = &mut self.responses[function];
         responses.reports_absence |=
-            matches!(&*event.function(), "del" | "deleterange") && event.flag().is_some();
+            matches!(&*event.function(), "del" | "deleterange") && event.boolean_result().is_some();
         let has_deleted = request.put.is_some();
         responses.results[2] |= (result.is_some() || has_value && is_plain && has_responded)
             && has_deleted
@@ -458,7 +459,11 @@ impl Decode for VersionedModel {
                 }
                 request
             }
-            _ => return unknown("get, contains, put, cas, setnx (a put if absent) and delete"),
+            _ => {
+                return unknown_function_error(
+                    "get, contains, put, cas, setnx (a put if absent) and delete",
+                );
+            }
         };
         self.note_tag(event, &request);
         let response = event.response().or(request.may_be_rejected.then_some(()));

@@ -79,14 +79,14 @@ impl VersionedModel {
         }
         // The import has copied the result there.
         event.get(RESPONSE, Role::Value);
-        Some(event.unless_absent(result))
+        Some(event.null_if_absent(result))
     }
 
     /// The value that a rejected write may have found, unless it only repeats the request.
     fn result_of_rejection(event: &ModelEvent<'_>, result: Raw<'_>) -> Option<CanonicalValue> {
         let request = [Role::Value, Role::Condition].map(|role| event.peek(REQUEST, role));
         let request = request.into_iter().flatten().map(|(_, own)| own);
-        let found = event.unless_absent(unwrapped(result, event));
+        let found = event.null_if_absent(unwrapped(result, event));
         may_be_found(Raw(&found), request, event.outcomes()).then_some(found)
     }
 
@@ -111,7 +111,7 @@ impl VersionedModel {
         written: &CanonicalValue,
         if_absent: bool,
     ) -> (Option<CanonicalValue>, Option<Box<OpenResult>>) {
-        self.creates_may_return_values |= if_absent && event.flag().is_none();
+        self.creates_may_return_values |= if_absent && event.boolean_result().is_none();
         let Some(result) = own_result(event) else {
             let is_omitted =
                 self.returns_old_values && !if_absent && event.ending.get() == Ending::Succeeded;
@@ -172,7 +172,7 @@ impl VersionedModel {
         OpenResult {
             function,
             is_omitted: true,
-            own: own.map(|(_, own)| event.unless_absent(own)),
+            own: own.map(|(_, own)| event.null_if_absent(own)),
             ..OpenResult::default()
         }
     }

@@ -36,7 +36,7 @@ fn is_empty_body(event: &ModelEvent<'_>, path: &str) -> bool {
         output
             .split_once('.')
             .is_some_and(|(outer, _)| outer == path)
-    }) || outcomes.iter().any(|word| word.explains(path, Raw::NULL))
+    }) || outcomes.iter().any(|rule| rule.explains(path, Raw::NULL))
 }
 
 impl Results {
@@ -60,7 +60,7 @@ impl Results {
         if event.ending.get() != Ending::Succeeded {
             return false;
         }
-        let flag = event.flag();
+        let flag = event.boolean_result();
         let path = event.peek(RESPONSE, Role::Output).map(|(path, _)| path);
         if result.is_null() && path.is_some_and(|path| is_empty_body(event, &path.text)) {
             return false;
@@ -82,7 +82,7 @@ impl Results {
         if !if_absent {
             return needs_key && is_empty && counts();
         }
-        let mut declared = event.outcomes().filter(|word| word.is_at(&path.text));
-        !is_empty && !declared.any(|word| word.is_rejection() || word.matches(result))
+        let mut declared = event.outcomes().filter(|rule| rule.is_at(&path.text));
+        !is_empty && !declared.any(|rule| rule.is_rejection() || rule.matches(result))
     }
 }

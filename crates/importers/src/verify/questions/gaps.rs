@@ -5,7 +5,7 @@ use crate::{
         FieldRole, Format, Remark, Role,
         mapping::{
             hints::Hint,
-            outcome_words::{is_in_result, is_result_field},
+            outcome_rules::{is_in_result, is_result_field},
             roles::is_old_field,
         },
     },

@@ -116,15 +116,15 @@ pub(super) fn rejected_swaps(reading: &Reading<'_>) -> Vec<Alternatives> {
     let arises = reading.is_valid()
         && reading.model.is_none()
         && reading.remark(Remark::FAILURES_SAY_NOTHING).is_some();
-    let words = reading
+    let rules = reading
         .options
         .outcomes()
-        .filter(|word| arises && word.is_rejection());
-    words
-        .map(|word| {
+        .filter(|rule| arises && rule.is_rejection());
+    rules
+        .map(|rule| {
             Alternatives::new(
-                Flag::Outcome(word.as_failure()),
-                Flag::Outcome(word.as_mismatch()),
+                Flag::Outcome(rule.as_failure()),
+                Flag::Outcome(rule.as_mismatch()),
             )
         })
         .collect()

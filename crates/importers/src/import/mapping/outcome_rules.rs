@@ -33,7 +33,7 @@ pub(crate) fn has_synonyms(function: &str) -> bool {
 /// The outcome of the completions whose field at a path has some text, such as `rejected=reply=EXISTS`, or
 /// `setnx:rejected=loaded=true` for one function.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OutcomeWord {
+pub struct OutcomeRule {
     /// An entry of [`OUTCOMES`].
     outcome: (&'static str, &'static str),
     pub(crate) path: String,
@@ -42,7 +42,7 @@ pub struct OutcomeWord {
     pub(crate) function: Option<String>,
 }
 
-impl OutcomeWord {
+impl OutcomeRule {
     pub(crate) fn rejection(path: &str, text: &str) -> Self {
         Self {
             outcome: OUTCOMES[1],
@@ -121,8 +121,8 @@ impl OutcomeWord {
 
     /// Whether it is about the same text as another word, but for fewer functions.
     pub(crate) fn is_exception_to(&self, other: &Self) -> bool {
-        let breadth = |word: &Self| {
-            let function = word.only_function();
+        let breadth = |rule: &Self| {
+            let function = rule.only_function();
             (function.is_none(), function.is_some_and(has_synonyms))
         };
         breadth(self) < breadth(other) && (&self.path, &self.text) == (&other.path, &other.text)
@@ -166,7 +166,7 @@ impl OutcomeWord {
     }
 }
 
-impl FromStr for OutcomeWord {
+impl FromStr for OutcomeRule {
     type Err = String;
 
     fn from_str(given: &str) -> Result<Self, String> {
@@ -192,7 +192,7 @@ impl FromStr for OutcomeWord {
     }
 }
 
-impl fmt::Display for OutcomeWord {
+impl fmt::Display for OutcomeRule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(function) = &self.function {
             write!(f, "{function}:")?;
