@@ -13,29 +13,31 @@ const COMMANDS: [&str; 9] = [
 ];
 
 /// The first word of the command line.
-pub(super) static FIRST_WORD: OnceLock<OsString> = OnceLock::new();
+pub(super) static ARGV0: OnceLock<OsString> = OnceLock::new();
 
 /// The words that start this program from the same folder.
 static PROGRAM: LazyLock<String> = LazyLock::new(|| {
-    let started = FIRST_WORD.get().cloned().unwrap_or_default();
-    let own = env::current_exe()
+    let started = ARGV0.get().cloned().unwrap_or_default();
+    let current_executable = env::current_exe()
         .and_then(|path| path.canonicalize())
         .unwrap_or_default();
     // npm puts a project's programs into PATH only while it runs one.
-    if env::var_os("npm_command").is_some() && own.iter().any(|part| part == "node_modules") {
+    if env::var_os("npm_command").is_some()
+        && current_executable.iter().any(|part| part == "node_modules")
+    {
         return "npx sibcheck".to_owned();
     }
     let folders = env::var_os("PATH").unwrap_or_default();
     let in_path =
         env::split_paths(&folders).find_map(|folder| folder.join("sibcheck").canonicalize().ok());
-    if in_path == Some(own) || Path::new(&started).iter().count() < 2 {
+    if in_path == Some(current_executable) || Path::new(&started).iter().count() < 2 {
         return "sibcheck".to_owned();
     }
     shell_words::quote(&started.to_string_lossy()).into_owned()
 });
 
 /// Rewrites the commands in a text for people. Those in quotes are somebody's data.
-pub(super) fn as_started(text: &str) -> String {
+pub(super) fn rewrite_program_name(text: &str) -> String {
     let mut parts = text.split("sibcheck ");
     let mut all = parts.next().unwrap_or_default().to_owned();
     for part in parts {

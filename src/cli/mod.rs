@@ -218,7 +218,7 @@ pub fn main() -> Exit {
     become_a_node(&words);
     reaper::run_as_init(&words);
     signals::exit_on_out_of_memory();
-    invocation::FIRST_WORD.get_or_init(|| words.first().cloned().unwrap_or_default());
+    invocation::ARGV0.get_or_init(|| words.first().cloned().unwrap_or_default());
     if let Err(failure) = inputs::protect(&words) {
         output::print_error(&failure.message);
         return failure.exit;

@@ -19,7 +19,7 @@ use sibcheck_base::{
 };
 use sibcheck_reports::Canvas;
 
-use super::{Failure, invocation::as_started};
+use super::{Failure, invocation::rewrite_program_name};
 
 /// The progress bars on stderr.
 static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
@@ -45,7 +45,7 @@ pub(super) fn print(report: &str) -> Result<(), Failure> {
 
 /// Prints a text for people, with commands that they can paste.
 pub(super) fn print_with_commands(text: &str) -> Result<(), Failure> {
-    print(&without_runner_commands(&as_started(text)))
+    print(&without_runner_commands(&rewrite_program_name(text)))
 }
 
 /// Writes a whole report into a file, without colours, and says so on stderr.
@@ -88,7 +88,7 @@ pub(super) fn print_error(what: &str) {
     note(&format!(
         "{}: {}",
         bold_red("error"),
-        OutsideLines(as_started(what))
+        OutsideLines(rewrite_program_name(what))
     ));
 }
 

@@ -36,7 +36,7 @@ use crate::{
     settings::{FaultChanges, Options, Profile, TimeMode},
     subjects::{
         program::{SelectedProgram, has_fallen_back},
-        replayer::{Programs, Replayer},
+        replayer::{Replayer, ReplayersByFolder},
     },
 };
 
@@ -148,7 +148,7 @@ impl Arguments {
         selected: &[SelectedProgram],
         overrides: &Options,
         folder: &Path,
-    ) -> Result<Programs, Failure> {
+    ) -> Result<ReplayersByFolder, Failure> {
         let listed = |line: &str| {
             let command = Some((line.to_owned(), PathBuf::new()));
             Replayer::new(
@@ -161,7 +161,7 @@ impl Arguments {
             )
         };
         if let Some(file) = &self.programs {
-            return Programs::read(file, listed);
+            return ReplayersByFolder::read(file, listed);
         }
         let entry = |program: &SelectedProgram| {
             let plans = if selected.len() == 1 {
@@ -175,7 +175,7 @@ impl Arguments {
             .iter()
             .map(entry)
             .collect::<Result<_, _>>()
-            .map(Programs)
+            .map(ReplayersByFolder)
     }
 
     /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
@@ -265,7 +265,7 @@ impl Arguments {
             .filter(|library| self.paths.is_empty() && library.scripts_folder().exists());
         sources.extend(kept.map(|library| CaseSource {
             path: library.scripts_folder(),
-            programs: Programs::default(),
+            programs: ReplayersByFolder::default(),
             library: Some(library),
             has_only_scripts: true,
             is_kept: true,

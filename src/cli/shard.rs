@@ -26,15 +26,15 @@ pub(super) fn parse(text: &str) -> Result<Shard, String> {
 }
 
 /// Returns the shard of this process. `given` is the number of shards on the command line.
-fn from_scheduler(given: Option<u32>) -> Result<Shard, String> {
-    let mut indexes = vec![SLURM_INDEX, GITLAB_INDEX, KUBERNETES_INDEX];
-    indexes.retain(|name| env::var_os(name).is_some_and(|value| !value.is_empty()));
-    let (number, count) = match indexes[..] {
+fn from_scheduler(given_count: Option<u32>) -> Result<Shard, String> {
+    let mut index_variables = vec![SLURM_INDEX, GITLAB_INDEX, KUBERNETES_INDEX];
+    index_variables.retain(|name| env::var_os(name).is_some_and(|value| !value.is_empty()));
+    let (number, count) = match index_variables[..] {
         [SLURM_INDEX] => slurm_task()?,
-        [GITLAB_INDEX] => (variable(GITLAB_INDEX)?, variable("CI_NODE_TOTAL")?),
+        [GITLAB_INDEX] => (env_number(GITLAB_INDEX)?, env_number("CI_NODE_TOTAL")?),
         [KUBERNETES_INDEX] => (
-            variable(KUBERNETES_INDEX)?.saturating_add(1),
-            given.ok_or("Kubernetes does not pass the number of shards; write --shard auto/N, where N is the Job's completions")?,
+            env_number(KUBERNETES_INDEX)?.saturating_add(1),
+            given_count.ok_or("Kubernetes does not pass the number of shards; write --shard auto/N, where N is the Job's completions")?,
         ),
         [] => {
             return Err(format!(
@@ -45,28 +45,28 @@ fn from_scheduler(given: Option<u32>) -> Result<Shard, String> {
         _ => {
             return Err(format!(
                 "{} are set by different schedulers; unset all but one, or write --shard K/N",
-                indexes.join(" and ")
+                index_variables.join(" and ")
             ));
         }
     };
-    if given.is_some_and(|given| given != count) {
+    if given_count.is_some_and(|given_count| given_count != count) {
         return Err(format!(
             "the scheduler's number of shards is {count}; write --shard auto, or --shard K/N to rerun one shard"
         ));
     }
     format!("{number}/{count}").parse().map_err(|_| {
-        format!("{} gives shard {number}, which is not between 1 and {count}; correct the number of shards", indexes[0])
+        format!("{} gives shard {number}, which is not between 1 and {count}; correct the number of shards", index_variables[0])
     })
 }
 
 /// Returns the position of this task in its Slurm array, from 1, and the size of the array.
 fn slurm_task() -> Result<(u32, u32), String> {
-    let count = variable("SLURM_ARRAY_TASK_COUNT")?;
-    let first = variable("SLURM_ARRAY_TASK_MIN")?;
-    let last = variable("SLURM_ARRAY_TASK_MAX")?;
-    let step = variable("SLURM_ARRAY_TASK_STEP")?;
+    let count = env_number("SLURM_ARRAY_TASK_COUNT")?;
+    let first = env_number("SLURM_ARRAY_TASK_MIN")?;
+    let last = env_number("SLURM_ARRAY_TASK_MAX")?;
+    let step = env_number("SLURM_ARRAY_TASK_STEP")?;
     let position = |index: u32| index.checked_sub(first)?.checked_div(step)?.checked_add(1);
-    match position(variable(SLURM_INDEX)?) {
+    match position(env_number(SLURM_INDEX)?) {
         Some(number) if position(last) == Some(count) => Ok((number, count)),
         // A task cannot know its position in a list such as 1,2,9.
         _ => Err(
@@ -77,7 +77,7 @@ fn slurm_task() -> Result<(u32, u32), String> {
 }
 
 /// Returns the number in an environment variable.
-fn variable(name: &str) -> Result<u32, String> {
+fn env_number(name: &str) -> Result<u32, String> {
     let number = env::var(name).ok().and_then(|value| value.parse().ok());
     number.ok_or_else(|| format!("{name} is not set to a whole number; pass it on from the scheduler, or write --shard K/N"))
 }

@@ -38,7 +38,7 @@ use crate::{
     subjects::{
         kept::{PLAN_FILE, read_kept, read_plan},
         library::{SelectedLibrary, read_script},
-        replayer::{Programs, Replayer},
+        replayer::{Replayer, ReplayersByFolder},
     },
 };
 use evidence::RunRecorder;
@@ -47,7 +47,7 @@ use script::ScriptRunner;
 /// A file or folder to replay, with the subjects of its cases.
 pub(crate) struct CaseSource {
     pub(crate) path: PathBuf,
-    pub(crate) programs: Programs,
+    pub(crate) programs: ReplayersByFolder,
     /// The library for its scripts.
     pub(crate) library: Option<SelectedLibrary>,
     /// Whether each of its cases has to be a script.
@@ -224,7 +224,7 @@ impl<'a> Worker<'a> {
     fn check_kept(
         &mut self,
         case: &KeptCase,
-        programs: &Programs,
+        programs: &ReplayersByFolder,
     ) -> Result<Option<CaseVerdict>, Failure> {
         let is_plain =
             |kept: &KeptPlan| kept.plan.expect.is_some() || kept.plan.setup.test.is_some();

@@ -173,7 +173,7 @@ pub(crate) fn refusal(profile: &Profile) -> impl Fn(SettingsError) -> Failure {
 
 /// Whether a saved plan or a profile that asks for virtual time has to do without, since this machine has none and no flag
 /// gives a time. The first fallback is announced.
-pub(crate) fn falls_back(flags: &Options, observer: &dyn Observer) -> bool {
+pub(crate) fn falls_back_to_real_time(flags: &Options, observer: &dyn Observer) -> bool {
     let Some(why) = flags.time().is_none().then(why_no_virtual_time).flatten() else {
         return false;
     };
@@ -185,7 +185,7 @@ pub(crate) fn falls_back(flags: &Options, observer: &dyn Observer) -> bool {
     true
 }
 
-/// Whether [`falls_back`] has been true.
+/// Whether [`falls_back_to_real_time`] has been true.
 pub(crate) fn has_fallen_back() -> bool {
     HAS_FALLEN_BACK.load(Ordering::Relaxed)
 }
@@ -195,13 +195,15 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
     let mut profile = profile.clone();
     let has_namespaces = profile.options(None).has_namespaces();
     for options in profile.by_dialect.values_mut().chain([&mut profile.shared]) {
-        if options.time() == Some(Time::Virtual) && falls_back(&profile.overrides, observer) {
+        if options.time() == Some(Time::Virtual)
+            && falls_back_to_real_time(&profile.overrides, observer)
+        {
             options.forget_time(has_namespaces);
         }
         let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
         if let Some(WantedFaults::Named(faults)) = &mut options.survives
             && faults.iter().any(needs_virtual)
-            && falls_back(&profile.overrides, observer)
+            && falls_back_to_real_time(&profile.overrides, observer)
         {
             faults.retain(|fault| !needs_virtual(fault));
         }

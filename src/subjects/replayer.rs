@@ -12,7 +12,7 @@ use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::{Guarantee, Plan, Time};
 
-use super::program::{falls_back, look_up};
+use super::program::{falls_back_to_real_time, look_up};
 use crate::{
     observer::Observer,
     settings::{ClaimOrLevel, Options, Profile},
@@ -58,9 +58,10 @@ impl Replayer {
         };
         plan.setup.max_down = options.max_down.or(plan.setup.max_down);
         plan.setup.add_log_patterns(options.log_patterns());
-        let falls_back = plan.time == Time::Virtual && falls_back(flags, observer);
+        let falls_back_to_real_time =
+            plan.time == Time::Virtual && falls_back_to_real_time(flags, observer);
         match flags.time() {
-            None if falls_back || options.has_namespaces() && changes_network => {
+            None if falls_back_to_real_time || options.has_namespaces() && changes_network => {
                 *plan = plan.in_real_time();
             }
             Some(Time::Lockstep) if options.has_namespaces() => *plan = plan.in_real_time(),
@@ -116,9 +117,9 @@ impl Replayer {
 
 /// Programs, each for the plans in a folder.
 #[derive(Debug, Default)]
-pub(crate) struct Programs(pub(crate) BTreeMap<PathBuf, Replayer>);
+pub(crate) struct ReplayersByFolder(pub(crate) BTreeMap<PathBuf, Replayer>);
 
-impl Programs {
+impl ReplayersByFolder {
     /// Reads a TOML file with a command line for each folder. Folders are given from where the file is.
     pub(crate) fn read(
         path: &Path,
@@ -136,11 +137,11 @@ impl Programs {
             })?;
         let commands: BTreeMap<PathBuf, String> =
             toml::from_str(&text).map_err(|error| usage_error(&error))?;
-        let beside = path.parent().unwrap_or(Path::new(""));
+        let base_folder = path.parent().unwrap_or(Path::new(""));
         let mut programs = BTreeMap::new();
         for (folder, command) in commands {
-            let known = beside.join(&folder).canonicalize();
-            let known = known.map_err(|error| {
+            let canonical_folder = base_folder.join(&folder).canonicalize();
+            let canonical_folder = canonical_folder.map_err(|error| {
                 usage_error(&format_args!(
                     "the folder {}: {error}",
                     outside::path(&folder)
@@ -155,7 +156,7 @@ impl Programs {
                 ),
                 ..failure
             })?;
-            programs.insert(known, program);
+            programs.insert(canonical_folder, program);
         }
         Ok(Self(programs))
     }

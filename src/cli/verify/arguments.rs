@@ -128,7 +128,7 @@ pub(in crate::cli) struct Arguments {
 
     /// What a read of null or nil means; not for sibcheck's own formats
     #[arg(long, value_enum, default_value = "absent")]
-    pub(super) null: Null,
+    pub(super) null: NullMeaning,
 
     /// Whether a put with an empty `expected` requires that its key is absent [default: yes, unless the file has a cas]
     #[arg(long, value_enum)]
@@ -186,7 +186,7 @@ impl FromStr for ModelChoice {
 
 /// What null stands for as the answer to a read.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub(super) enum Null {
+pub(super) enum NullMeaning {
     /// There was no value
     Absent,
     /// Nothing is known, as in Knossos
@@ -204,7 +204,7 @@ pub(super) enum YesOrNo {
 pub(super) enum TombstoneMode {
     /// Reads return tombstones
     #[value(name = "shown")]
-    Returned,
+    Visible,
     /// Reads leave them out
     Hidden,
     /// Reads return them until the store removes them
@@ -212,7 +212,7 @@ pub(super) enum TombstoneMode {
 }
 
 /// A value that is given as JSON or as a word.
-fn value(text: &str) -> Json {
+fn parse_json_or_string(text: &str) -> Json {
     match text {
         "nil" => Json::Null,
         text => serde_json::from_str(text).unwrap_or_else(|_| text.into()),
@@ -238,17 +238,17 @@ impl Arguments {
         options.outcomes.clone_from(&self.outcomes);
         options.import.keyed = is_yes(self.keyed);
         options.import.tombstones = self.tombstones.map(|tombstones| match tombstones {
-            TombstoneMode::Returned => Tombstones::Visible,
+            TombstoneMode::Visible => Tombstones::Visible,
             TombstoneMode::Hidden => Tombstones::Hidden,
             TombstoneMode::Reaped => Tombstones::Reaped,
         });
-        options.import.initial = self.initial.as_deref().map(value);
-        options.import.null_is_unknown = matches!(self.null, Null::Unknown);
+        options.import.initial = self.initial.as_deref().map(parse_json_or_string);
+        options.import.null_is_unknown = matches!(self.null, NullMeaning::Unknown);
         options.import.object = self.object;
         options.import.expects_absent = is_yes(self.expects_absent);
         options.import.revisions = is_yes(self.revisions);
         options.preloaded = self.preloaded;
-        options.absent = self.absent.as_deref().map(value);
+        options.absent = self.absent.as_deref().map(parse_json_or_string);
         options.is_one_of_several = self.files.len() > 1 && !self.join;
         options.has_raw_input = self.raw_input;
         options.explains = self.explain;
