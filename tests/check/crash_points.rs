@@ -11,7 +11,7 @@ use crate::support::{
 
 const CHECK: &str =
     "sibcheck check --dialect g-set --seed 4 --runs 1 --all-faults-at-once --shrink-for 0s";
-const SERVER: &str = "--network namespaces --time virtual";
+const SERVER_FLAGS: &str = "--network namespaces --time virtual";
 
 struct Folder(PathBuf);
 
@@ -156,8 +156,8 @@ fn a_node_is_down_until_it_has_responded_to_init() {
     };
     check(format!("{node} --max-down 3")).expect(1, &["VIOLATED"]);
     check(format!("{node} --max-down 1")).expect(0, &["--max-down 1"]);
-    check(format!("{server} {SERVER} --max-down 1")).expect(0, &["VALID"]);
-    check(format!("{server} {SERVER} --results all"))
+    check(format!("{server} {SERVER_FLAGS} --max-down 1")).expect(0, &["VALID"]);
+    check(format!("{server} {SERVER_FLAGS} --results all"))
         .expect(1, &["several nodes were down", "--max-down 1"]);
     let replay = format!("sibcheck replay {server} all/program-*/plan.json");
     folder.run(&replay).expect(1, &[]);
@@ -172,7 +172,7 @@ fn a_brief_stop_of_a_server_is_no_crash() {
     };
     let check = |fault| {
         folder.run(&format!(
-            "{CHECK} {} {SERVER} --nodes 1 --ops 30 --faults {fault}",
+            "{CHECK} {} {SERVER_FLAGS} --nodes 1 --ops 30 --faults {fault}",
             bin("slow")
         ))
     };
@@ -224,7 +224,7 @@ fn our_stores_survive_the_whole_search_over_tcp() {
         let faults = "reorder,partition,loss,pause,stop,crash,power-loss";
         folder
             .run(&format!(
-                "{} {server} {SERVER} --recovery 200ms --faults {faults}",
+                "{} {server} {SERVER_FLAGS} --recovery 200ms --faults {faults}",
                 fuzz()
             ))
             .expect(0, &["VALID"]);

@@ -18,10 +18,10 @@ use crate::support::{
 
 /// Runs `sibcheck` in an empty folder of the test's own.
 fn run_in(name: &str, arguments: &[&str]) -> CommandOutput {
-    run_args(&lasting_folder(name), arguments)
+    run_args(&persistent_folder(name), arguments)
 }
 
-fn lasting_folder(name: &str) -> PathBuf {
+fn persistent_folder(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("first-hour-{name}"));
     let _ = fs::create_dir_all(&folder);
     folder
@@ -76,7 +76,7 @@ for line in sys.stdin:
     answer["in_reply_to"] = body["msg_id"]
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)
 "#;
-    fs::write(lasting_folder("uncoded").join("node.py"), text).unwrap();
+    fs::write(persistent_folder("uncoded").join("node.py"), text).unwrap();
     let check = [
         "check",
         "--bin",
@@ -95,7 +95,7 @@ fn a_program_that_dies_at_its_start_is_reported_once_and_first() {
         return;
     }
     fs::write(
-        lasting_folder("start").join("node.py"),
+        persistent_folder("start").join("node.py"),
         "import no_such_module\n",
     )
     .unwrap();
@@ -343,7 +343,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
     if !have("python3") {
         return;
     }
-    fs::write(lasting_folder("race").join("node.py"), RACING_NODE).unwrap();
+    fs::write(persistent_folder("race").join("node.py"), RACING_NODE).unwrap();
     let check = [&CHECK_NODE[..], &["3"]].concat();
     // Virtual time preempts a thread only at a system call, and this race has none.
     let brief = [
@@ -411,7 +411,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
 
 #[test]
 fn what_a_fuzzer_left_is_replayed() {
-    let artifacts = lasting_folder("artifacts").join("fuzz/artifacts/protocol_decode");
+    let artifacts = persistent_folder("artifacts").join("fuzz/artifacts/protocol_decode");
     fs::create_dir_all(&artifacts).unwrap();
     fs::write(artifacts.join("crash-0123"), b"{\"src\":").unwrap();
     let crash = "fuzz/artifacts/protocol_decode/crash-0123";
@@ -432,7 +432,7 @@ fn a_second_init_ok_is_seen() {
     let once = "send(src, type=\"init_ok\", in_reply_to=mid)";
     let twice = text.replace(once, &format!("{once}; {once}"));
     assert_ne!(text, twice);
-    fs::write(lasting_folder("twice").join("node.py"), twice).unwrap();
+    fs::write(persistent_folder("twice").join("node.py"), twice).unwrap();
     let check = [&CHECK_NODE[..], &["1"]].concat();
     let brief = [
         "--runs",

@@ -19,12 +19,12 @@ fn holds(function: &str, error: DiskError) {
             nth: 1,
             duration: 0,
         }));
-        if traced.next().is_err() {
+        if traced.fire_next_timer().is_err() {
             break;
         }
     }
     let stderr = fs::read_to_string(traced.folder.join("stderr")).unwrap();
-    assert_eq!(traced.texts(), ["done"], "{stderr}");
+    assert_eq!(traced.take_lines(), ["done"], "{stderr}");
 }
 
 #[test]

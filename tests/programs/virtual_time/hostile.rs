@@ -13,7 +13,7 @@ use super::*;
 fn hostile(name: &str, words: &[&str]) -> Option<String> {
     let source = file("hostile.c");
     let words = [&["-O1", "-o", "OUT/hostile", &source, "-lpthread"], words].concat();
-    Some(compiled_apart("cc", &words, name)? + "/hostile")
+    Some(compile_in_own_folder("cc", &words, name)? + "/hostile")
 }
 
 /// The tests in `hostile.c` that end: how many milliseconds each takes, and its result.
@@ -39,15 +39,16 @@ const ENDING: [(&str, u64, i64); 14] = [
 fn do_rows(name: &str, hostile: &str) {
     let mut wrong = Vec::new();
     for (row, millis, result) in ENDING {
-        let left = TracedProgram::start(&format!("{name}-{row}"), &[hostile, row], 1).leave();
+        let finished =
+            TracedProgram::start(&format!("{name}-{row}"), &[hostile, row], 1).run_to_exit();
         let expected = match row {
             "exec_of_another_thread" | "exec_after_the_first_thread" => {
                 "after_exec 100 0".to_owned()
             }
             _ => format!("{row} {millis} {result}"),
         };
-        if left.lines != [expected] || left.leaks != Leaks::default() {
-            wrong.push((row, left.lines, left.leaks));
+        if finished.lines != [expected] || finished.leaks != Leaks::default() {
+            wrong.push((row, finished.lines, finished.leaks));
         }
     }
     assert!(wrong.is_empty(), "{name}: {wrong:#?}");
@@ -173,7 +174,7 @@ sys.stdin.read()
 ";
     let mut traced = TracedProgram::python("zombies", program).unwrap();
     traced.settle();
-    let numbers = traced.texts().concat();
+    let numbers = traced.take_lines().concat();
     traced.process.kill();
     for number in numbers.split(' ') {
         // Its new parent may not have waited for it yet, but this process, its tracer, has.

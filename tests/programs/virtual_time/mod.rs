@@ -24,7 +24,7 @@ use sibcheck_process::{
 };
 use sibcheck_simulator::simulation::NodeClock;
 
-const MILLIS: u64 = 1_000_000;
+const NANOS_PER_MILLI: u64 = 1_000_000;
 
 /// A wait ends this long after its deadline.
 const SLACK: Duration = Duration::from_micros(1);
@@ -87,13 +87,13 @@ impl TracedProgram {
     }
 
     /// Sets how much too fast the program's clock is, in parts per million.
-    fn let_drift(&mut self, ppm: i32) {
+    fn set_drift_ppm(&mut self, ppm: i32) {
         let mut clock = NodeClock::default();
         clock.set_drift(0, ppm);
         self.process.set_clock(clock);
     }
 
-    fn texts(&mut self) -> Vec<String> {
+    fn take_lines(&mut self) -> Vec<String> {
         let lines = self.out.drain(..);
         lines
             .map(|line| String::from_utf8_lossy(&line.bytes).into_owned())
@@ -102,10 +102,10 @@ impl TracedProgram {
 
     /// Advances the time to the first timer that is due, and fires it.
     #[track_caller]
-    fn next(&mut self) -> Result<(), ExternalError> {
+    fn fire_next_timer(&mut self) -> Result<(), ExternalError> {
         let due = self.process.due();
         let Some(due) = due else {
-            panic!("it waits for nothing: {:?}", self.texts());
+            panic!("it waits for nothing: {:?}", self.take_lines());
         };
         self.process.pass_to(due);
         self.process.fire()
@@ -113,14 +113,14 @@ impl TracedProgram {
 
     /// Runs the program to its end, and advances the time whenever it is idle.
     #[track_caller]
-    fn leave(mut self) -> FinishedProgram {
+    fn run_to_exit(mut self) -> FinishedProgram {
         let ended = loop {
             match self.process.settle(&mut self.out) {
                 Ok(Idle::Reached) => {}
-                Ok(other) => panic!("{other:?} after {:?}", self.texts()),
+                Ok(other) => panic!("{other:?} after {:?}", self.take_lines()),
                 Err(error) => break error,
             }
-            if let Err(error) = self.next() {
+            if let Err(error) = self.fire_next_timer() {
                 break error;
             }
         };
@@ -129,7 +129,7 @@ impl TracedProgram {
             matches!(&ended, ExternalError::Died { status: Some(status), .. } if status.success());
         assert!(good, "{ended}\n{stderr}");
         FinishedProgram {
-            lines: self.texts(),
+            lines: self.take_lines(),
             lasted: self.process.time().expect("it is traced"),
             leaks: self.process.leaks().expect("it is traced").clone(),
         }
@@ -142,7 +142,7 @@ fn file(name: &str) -> String {
 }
 
 /// Compiles a program into its own folder. If that is not possible, prints a message.
-fn compiled_apart(compiler: &str, words: &[&str], name: &str) -> Option<String> {
+fn compile_in_own_folder(compiler: &str, words: &[&str], name: &str) -> Option<String> {
     let folder = empty_folder(&format!("virtual-time-compiled-{name}"));
     let folder = folder.to_string_lossy().into_owned();
     let words: Vec<_> = words
@@ -156,11 +156,11 @@ fn compiled_apart(compiler: &str, words: &[&str], name: &str) -> Option<String> 
 fn calls(name: &str) -> Option<String> {
     let source = file("calls.c");
     let words = ["-O1", "-o", "OUT/calls", &source, "-lrt", "-lpthread"];
-    Some(compiled_apart("cc", &words, name)? + "/calls")
+    Some(compile_in_own_folder("cc", &words, name)? + "/calls")
 }
 
 /// The tests in `calls.c`: how many milliseconds each one waits, and its result.
-const ROWS: [(&str, u64, i64); 59] = [
+const SYSCALL_CASES: [(&str, u64, i64); 59] = [
     ("by_nanosleep", 137, 0),
     ("by_clock_nanosleep", 137, 0),
     ("by_clock_nanosleep_to_a_steady_time", 137, 0),
@@ -230,17 +230,17 @@ const ROWS: [(&str, u64, i64); 59] = [
 fn every_call_waits_exactly_as_long_as_it_should() {
     let Some(calls) = calls("waits") else { return };
     let mut argv = vec![calls.as_str()];
-    argv.extend(ROWS.map(|(name, _, _)| name));
-    let mut left = TracedProgram::start("calls", &argv, 1).leave();
+    argv.extend(SYSCALL_CASES.map(|(name, _, _)| name));
+    let mut finished = TracedProgram::start("calls", &argv, 1).run_to_exit();
     // A container's filter refuses it before the tracer can.
-    if let Some(line) = left
+    if let Some(line) = finished
         .lines
         .iter_mut()
         .find(|line| *line == "without_io_uring 0 -1")
     {
         *line = "without_io_uring 0 -38".to_owned();
     }
-    let expected = ROWS.map(|(name, millis, result)| {
+    let expected = SYSCALL_CASES.map(|(name, millis, result)| {
         let waits = match name {
             "many_threads_that_wait" => 100,
             "by_futex_with_a_time_that_is_past" => 1,
@@ -255,11 +255,12 @@ fn every_call_waits_exactly_as_long_as_it_should() {
             _ => u32::from(name.ends_with("to_a_time_of_day")),
         };
         let ns =
-            (Duration::from_nanos(millis * MILLIS) + SLACK * waits + TICK * wall_reads).as_nanos();
+            (Duration::from_nanos(millis * NANOS_PER_MILLI) + SLACK * waits + TICK * wall_reads)
+                .as_nanos();
         format!("{name} {ns} {result}")
     });
-    assert_eq!(left.lines, expected);
-    assert_eq!(left.leaks, Leaks::default());
+    assert_eq!(finished.lines, expected);
+    assert_eq!(finished.leaks, Leaks::default());
 }
 
 #[test]
@@ -268,19 +269,19 @@ fn who_looks_at_the_clock_again_and_again_sees_it_move() {
         return;
     };
     let row = "waiting_by_looking_at_the_clock";
-    let left = TracedProgram::start("looking", &[&calls, row], 1).leave();
+    let finished = TracedProgram::start("looking", &[&calls, row], 1).run_to_exit();
     assert!(
-        left.lasted >= Duration::from_millis(50),
+        finished.lasted >= Duration::from_millis(50),
         "{:?}",
-        left.lasted
+        finished.lasted
     );
-    assert!(left.lines[0].ends_with(" 1"), "{:?}", left.lines);
+    assert!(finished.lines[0].ends_with(" 1"), "{:?}", finished.lines);
 }
 
 #[test]
 fn a_thread_that_reads_the_clock_until_another_has_run_yields_to_it() {
     let words = ["-o", "OUT/spin", &file("spin_wait.c"), "-lpthread"];
-    let Some(folder) = compiled_apart("cc", &words, "spinning") else {
+    let Some(folder) = compile_in_own_folder("cc", &words, "spinning") else {
         return;
     };
     let reads = [(); 3].map(|()| {
@@ -289,7 +290,7 @@ fn a_thread_that_reads_the_clock_until_another_has_run_yields_to_it() {
         traced.settle();
         let leaks = traced.process.leaks().unwrap();
         assert!(leaks.calls.is_empty(), "{leaks:?}");
-        traced.texts()[0].parse::<u64>().unwrap()
+        traced.take_lines()[0].parse::<u64>().unwrap()
     });
     assert!(reads[0] > 1_000, "{reads:?}");
     assert_eq!(reads, [reads[0]; 3]);
@@ -312,8 +313,8 @@ fn a_main_loop_that_polls_lets_time_pass() {
         (Idle::Reached, before),
         "input is no reason to wait"
     );
-    assert_eq!(traced.texts(), ["now"]);
-    assert!(traced.leave().lasted >= Duration::from_secs(20));
+    assert_eq!(traced.take_lines(), ["now"]);
+    assert!(traced.run_to_exit().lasted >= Duration::from_secs(20));
 }
 
 #[test]
@@ -333,13 +334,13 @@ fn what_is_not_covered_is_named() {
 }
 
 #[track_caller]
-fn waits(left: &FinishedProgram, expected: &[(&str, &str)]) {
+fn waits(finished: &FinishedProgram, expected: &[(&str, &str)]) {
     let expected: Vec<String> = expected
         .iter()
         .map(|(name, lasts)| format!("{name} {lasts}"))
         .collect();
-    assert_eq!(left.lines, expected);
-    assert_eq!(left.leaks.calls, Leaks::default().calls);
+    assert_eq!(finished.lines, expected);
+    assert_eq!(finished.leaks.calls, Leaks::default().calls);
 }
 
 #[test]
@@ -347,9 +348,9 @@ fn python_waits() {
     if !have("python3") {
         return;
     }
-    let left = TracedProgram::start("python", &["python3", &file("waits.py")], 1).leave();
+    let finished = TracedProgram::start("python", &["python3", &file("waits.py")], 1).run_to_exit();
     waits(
-        &left,
+        &finished,
         &[
             ("sleep", "0.137001"),
             ("select", "0.137001"),
@@ -374,9 +375,9 @@ fn node_js_waits() {
     if !have("node") {
         return;
     }
-    let left = TracedProgram::start("node-js", &["node", &file("waits.js")], 1).leave();
+    let finished = TracedProgram::start("node-js", &["node", &file("waits.js")], 1).run_to_exit();
     waits(
-        &left,
+        &finished,
         &[
             ("setTimeout", "137"),
             ("setInterval", "100"),
@@ -393,12 +394,12 @@ fn node_js_waits() {
 fn go_waits() {
     let source = file("waits.go");
     let words = ["build", "-o", "OUT/waits", &source];
-    let Some(folder) = compiled_apart("go", &words, "go") else {
+    let Some(folder) = compile_in_own_folder("go", &words, "go") else {
         return;
     };
-    let left = TracedProgram::start("go", &[&(folder + "/waits")], 1).leave();
+    let finished = TracedProgram::start("go", &[&(folder + "/waits")], 1).run_to_exit();
     waits(
-        &left,
+        &finished,
         &[
             ("sleep", "137"),
             ("after", "137"),
@@ -413,12 +414,13 @@ fn go_waits() {
 #[test]
 fn java_waits() {
     let source = file("Waits.java");
-    let Some(folder) = compiled_apart("javac", &["-d", "OUT", &source], "java") else {
+    let Some(folder) = compile_in_own_folder("javac", &["-d", "OUT", &source], "java") else {
         return;
     };
-    let left = TracedProgram::start("java", &["java", "-cp", &folder, "Waits"], 1).leave();
+    let finished =
+        TracedProgram::start("java", &["java", "-cp", &folder, "Waits"], 1).run_to_exit();
     waits(
-        &left,
+        &finished,
         &[
             ("sleep", "137"),
             ("wait", "137"),
@@ -446,7 +448,9 @@ fn randomness_follows_from_the_seed() {
     }
     let run = |seed| {
         let argv = ["python3", "-c", RANDOM_PYTHON];
-        TracedProgram::start("random", &argv, seed).leave().lines
+        TracedProgram::start("random", &argv, seed)
+            .run_to_exit()
+            .lines
     };
     let once = run(1);
     assert_eq!(once, run(1));
@@ -488,7 +492,9 @@ fn random_bytes_never_end() {
     }
     let run = |seed| {
         let argv = ["python3", "-c", ENDLESS_PYTHON];
-        TracedProgram::start("endless", &argv, seed).leave().lines
+        TracedProgram::start("endless", &argv, seed)
+            .run_to_exit()
+            .lines
     };
     let once = run(1);
     assert_eq!(once[0], "-38");
@@ -510,9 +516,9 @@ print('woken')
     let Some(traced) = TracedProgram::python("computing", program) else {
         return;
     };
-    let left = traced.leave();
-    assert_eq!(left.lines, ["woken"]);
-    assert!(left.leaks.crept > 0);
+    let finished = traced.run_to_exit();
+    assert_eq!(finished.lines, ["woken"]);
+    assert!(finished.leaks.crept > 0);
 }
 
 const SLEEP_TO_A_TIME_OF_DAY: &str = "
@@ -537,9 +543,9 @@ fn a_jump_of_the_clock_moves_who_waits_for_a_time_of_day() {
     clock.jump(4_000_000_000);
     traced.process.set_clock(clock);
     assert_eq!(traced.process.due(), Some(Duration::from_secs(6) + SLACK));
-    let left = traced.leave();
-    assert_eq!(left.lasted, Duration::from_secs(6) + SLACK + TICK);
-    let times = left.lines.iter().flat_map(|line| line.split(' '));
+    let finished = traced.run_to_exit();
+    assert_eq!(finished.lasted, Duration::from_secs(6) + SLACK + TICK);
+    let times = finished.lines.iter().flat_map(|line| line.split(' '));
     let times: Vec<f64> = times.map(|time| time.parse().unwrap()).collect();
     let [wall, steady, later_wall, later_steady] = times[..] else {
         panic!("{times:?}");
@@ -557,8 +563,11 @@ fn a_clock_that_is_fast_is_there_early() {
         return;
     };
     traced.settle();
-    traced.let_drift(1_000_000);
-    assert_eq!(traced.leave().lasted, Duration::from_secs(5) + SLACK + TICK);
+    traced.set_drift_ppm(1_000_000);
+    assert_eq!(
+        traced.run_to_exit().lasted,
+        Duration::from_secs(5) + SLACK + TICK
+    );
 }
 
 /// What a program does between two reads of its input, whether that counts as using its clock, and whether it
@@ -573,8 +582,8 @@ const USES_OF_CLOCK: [(&str, bool, bool); 5] = [
 
 #[test]
 fn a_use_of_the_clock_is_noticed() {
-    for (use_of_clock, right, fast) in USES_OF_CLOCK {
-        for (drift, used) in [(0, right), (10_000, fast)] {
+    for (use_of_clock, used_without_drift, used_with_drift) in USES_OF_CLOCK {
+        for (drift, used) in [(0, used_without_drift), (10_000, used_with_drift)] {
             let program = format!(
                 "
 import ctypes, os, time
@@ -588,7 +597,7 @@ os.read(0, 1)
                 return;
             };
             traced.settle();
-            traced.let_drift(drift);
+            traced.set_drift_ppm(drift);
             // The program used its clock at the start.
             traced.process.take_clock_used();
             assert!(!traced.process.take_clock_used(), "twice: {use_of_clock}");
@@ -627,9 +636,9 @@ sys.stdin.readline()
             return;
         };
         traced.settle();
-        traced.let_drift(drift);
+        traced.set_drift_ppm(drift);
         traced.process.take_clock_used();
-        traced.next().expect("fire");
+        traced.fire_next_timer().expect("fire");
         traced.settle();
         assert_eq!(traced.process.take_clock_used(), used, "{wait}, {drift}");
     }
@@ -647,18 +656,18 @@ while True:
         return;
     };
     traced.settle();
-    traced.next().unwrap();
+    traced.fire_next_timer().unwrap();
     traced.settle();
-    assert_eq!(traced.texts(), ["1001"]);
+    assert_eq!(traced.take_lines(), ["1001"]);
     traced.process.pause().unwrap();
     assert_eq!(traced.process.due(), None);
     traced.process.pass_to(Duration::from_secs(5));
     traced.process.resume().unwrap();
     // Timers that were due meanwhile fire late.
     assert_eq!(traced.process.due(), Some(Duration::from_secs(5)));
-    traced.next().unwrap();
+    traced.fire_next_timer().unwrap();
     traced.settle();
-    assert_eq!(traced.texts(), ["1005"]);
+    assert_eq!(traced.take_lines(), ["1005"]);
     assert_eq!(traced.process.due(), Some(Duration::from_secs(6) + SLACK));
 }
 
@@ -683,9 +692,9 @@ while True:
         for _ in 0..200 {
             // An idle CPU takes longest to wake a thread.
             std::thread::sleep(Duration::from_micros(300));
-            traced.next().unwrap();
+            traced.fire_next_timer().unwrap();
             traced.settle();
-            assert_eq!(traced.texts(), ["tick"]);
+            assert_eq!(traced.take_lines(), ["tick"]);
         }
     }
     sched_setaffinity(None, &allowed).unwrap();
@@ -715,7 +724,7 @@ print('over', flush=True)
         "{:?}",
         began.elapsed()
     );
-    assert_eq!(traced.texts(), ["over"]);
+    assert_eq!(traced.take_lines(), ["over"]);
 }
 
 #[test]
@@ -733,9 +742,9 @@ fn many_programs_at_once() {
         assert!(traced.out.is_empty());
     }
     for (number, traced) in all.iter_mut().enumerate() {
-        traced.next().unwrap();
+        traced.fire_next_timer().unwrap();
         traced.settle();
-        assert_eq!(traced.texts(), [number.to_string()]);
+        assert_eq!(traced.take_lines(), [number.to_string()]);
     }
 }
 
@@ -752,14 +761,15 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
     }
     let [first, same_seed, other_seed] = [1, 1, 2].map(|seed| {
         TracedProgram::start("linux-device", &[program, "random-device"], seed)
-            .leave()
+            .run_to_exit()
             .lines
     });
     assert_eq!((first.len(), &first), (6, &same_seed));
     assert!(first.iter().all(|word| !other_seed.contains(word)));
     for seed in [0, u64::MAX] {
-        let left = TracedProgram::start("linux-yield", &[program, "yielding-thread"], seed).leave();
-        assert_eq!(left.lasted.as_millis(), 2);
+        let finished =
+            TracedProgram::start("linux-yield", &[program, "yielding-thread"], seed).run_to_exit();
+        assert_eq!(finished.lasted.as_millis(), 2);
     }
     for case in [
         "expirations",
@@ -774,7 +784,7 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
         "epoll",
     ] {
         let leaks = TracedProgram::start(&format!("linux-{case}"), &[program, case], 1)
-            .leave()
+            .run_to_exit()
             .leaks;
         let reported = usize::from(matches!(case, "exec" | "spinning-thread"));
         assert_eq!(
