@@ -50,7 +50,7 @@ fn correct_stores_conform_whatever_their_quirks() {
         "3",
     ];
     let stores = [
-        ("../../examples/nodes/python/vc_store.py", &[][..]),
+        ("../../../examples/nodes/python/vc_store.py", &[][..]),
         ("gossip_store.py", &["--nodes", "3", "--node-names", "n0"]),
         ("dialects.py vv plain", &[]),
         ("dialects.py kv plain", &["--dialect", "kv"]),
@@ -106,7 +106,7 @@ fn wrong_stores_do_not_conform() {
     let loses_once = format!("loses_once.py {mark}");
     let stores = [
         (
-            "../../examples/nodes/python/vc_store_lossy.py",
+            "../../../examples/nodes/python/vc_store_lossy.py",
             &[][..],
             "FAIL  of two writes without a context both values stay: ",
         ),
@@ -184,7 +184,7 @@ fn quirks_of_the_samples_are_notes_unless_strict() {
     let stores = [
         ("dialects.py vv", &["--strict"][..]),
         ("dialects.py kv", &["--strict", "--dialect", "kv"]),
-        ("../../examples/nodes/python/vc_store.py", &["--strict"]),
+        ("../../../examples/nodes/python/vc_store.py", &["--strict"]),
     ];
     for_each_parallel(&stores, |(name, flags)| {
         let (code, report) = node(name, flags);

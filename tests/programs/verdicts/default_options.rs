@@ -85,7 +85,7 @@ fn naming_the_default_claim_changes_nothing() {
     for faults in search::sample(2, ["none", "partition"]) {
         let [plain, named] = ["", "--claim linearizable"].map(|claim| {
             let options = format!("--runs 1 --ops 50 --leave-out all --faults {faults} {claim}");
-            check_with_defaults("../../examples/nodes/python/lin_kv.py", &options)
+            check_with_defaults("../../../examples/nodes/python/lin_kv.py", &options)
                 .expect(0, &["on 3 nodes"])
         });
         assert_eq!(plain.stdout, named.stdout);

@@ -5,7 +5,7 @@
 
 use std::fs;
 
-use crate::support::{empty_folder, have, for_each_parallel, results_in, run_args, search};
+use crate::support::{empty_folder, for_each_parallel, have, results_in, run_args, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes/python");
 

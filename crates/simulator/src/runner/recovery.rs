@@ -284,11 +284,11 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Whether the history violates its claim, and would not without the operations from this position on. None of its reads
     /// counts as final here, since the cluster has not settled after the write.
     fn is_violated_from(&mut self, first: usize) -> bool {
-        if !self.has_safety_violation() {
+        if !self.detect_safety_violation() {
             return false;
         }
         let later = self.history.operations.split_off(first);
-        let was_violated = self.has_safety_violation();
+        let was_violated = self.detect_safety_violation();
         self.history.operations.extend(later);
         !was_violated
     }

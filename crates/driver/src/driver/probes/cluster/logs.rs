@@ -14,7 +14,10 @@ pub(in crate::driver) struct LogLengths(Vec<u64>);
 impl ProbeCluster {
     /// How much the nodes have logged so far.
     pub(in crate::driver) fn log_lengths(&self) -> LogLengths {
-        let logs = self.members.iter().map(|member| member.node.process.stderr());
+        let logs = self
+            .members
+            .iter()
+            .map(|member| member.node.process.stderr());
         LogLengths(logs.map(|log| log.written()).collect())
     }
 
