@@ -59,7 +59,7 @@ pub struct SearchPolicy {
 }
 
 impl SearchPolicy {
-    /// That of `check` and `test`.
+    /// That of `check` and `test`, and of the probes of `init`.
     pub const CHECK: Self = Self {
         inference: Inference::Cheap,
         grows_clusters: true,
@@ -90,21 +90,22 @@ impl SearchPolicy {
         ..Self::CHECK
     };
 
-    /// That of a Rust test, which has to do the same on every machine.
+    /// That of a Rust test. Its runs have one size, so that a seed alone repeats one.
     pub const RUST_TEST: Self = Self {
-        inference: Inference::Nothing,
-        grows_clusters: false,
+        varies_size: false,
         has_own_cases: true,
-        ..Self::MEASURE
+        ..Self::CHECK
     };
 
     /// That of the probes of `conform`.
     pub const CONFORM: Self = Self {
+        inference: Inference::Nothing,
+        grows_clusters: false,
         ends_at_failure: false,
-        ..Self::RUST_TEST
+        ..Self::MEASURE
     };
 
-    /// That of `fuzz`, and of the probes of `init`.
+    /// That of `fuzz`.
     pub const FUZZ: Self = Self {
         inference: Inference::Full,
         grows_clusters: true,

@@ -10,14 +10,13 @@ use sibcheck_base::{
 
 use sibcheck_engine::SearchPolicy;
 use sibcheck_libraries::Model;
-use sibcheck_simulator::plans::Time;
 
 use super::{Exit, Failure, output, profile_flags::ProfileFlags, terminal::Terminal};
 use crate::{
     job::{RESULTS_FOLDER, flag},
     observer::Observer,
-    profile::{FILE_NAME, template, values::is_dialect_file},
-    settings::{Options, Profile, TimeMode},
+    profile::{FILE_NAME, Template, values::is_dialect_file},
+    settings::{Options, Profile},
     subjects::{library::library_flag, program},
 };
 
@@ -66,27 +65,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
             .map(|named| named.name.as_str());
         return super::shim_files::write(shim, dialect, arguments.force).map(|()| Exit::Holds);
     }
-    let options = arguments.declared.options()?;
-    if options.has_namespaces() && options.time().is_none() {
-        let time = Some(TimeMode(Some(Time::Virtual)));
-        match write_profile(
-            arguments,
-            Options {
-                time,
-                ..options.clone()
-            },
-        ) {
-            Err(Failure {
-                exit: Exit::Machine,
-                message,
-            }) => output::note(&format!(
-                "{}\ntrying real time",
-                outside::OutsideLines(&message)
-            )),
-            result => return result,
-        }
-    }
-    write_profile(arguments, options)
+    write_profile(arguments, arguments.declared.options()?)
 }
 
 /// Probes the program with these declarations, and writes its profile.
@@ -103,10 +82,6 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
     refuse_existing()?;
     shared.survives = shared.faults.take();
     let profile = Profile {
-        overrides: Options {
-            added_faults: std::mem::take(&mut shared.added_faults),
-            ..Options::default()
-        },
         command: Some((command.clone(), PathBuf::new())),
         only_dialect: arguments.declared.dialect.clone(),
         shared,
@@ -118,7 +93,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         .keeping_content();
     let terminal = Terminal::listen(RESULTS_FOLDER)?;
 
-    let mut probes = program::probes(&profile, folder.path(), SearchPolicy::FUZZ, &terminal)?;
+    let mut probes = program::probes(&profile, folder.path(), SearchPolicy::CHECK, &terminal)?;
     let mut names = Vec::new();
     let mut prepared = Vec::new();
     for dialect in program::dialects(&mut probes, &profile, &terminal)? {
@@ -158,7 +133,14 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
             from_folder_of(path, &word)
         }
     });
-    let text = template(&shell_words::join(words), &names, &prepared);
+    let template = Template {
+        command: shell_words::join(words),
+        declared: &profile.shared,
+        has_declared_dialect: profile.only_dialect.is_some(),
+        dialects: names,
+        prepared: &prepared,
+    };
+    let text = template.text();
     refuse_existing()?;
     output::write_file(path, &text)?;
     output::print_with_commands(&text)?;
@@ -168,7 +150,7 @@ fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Fai
         flag("profile", &path.to_string_lossy())
     };
     output::note(&format!(
-        "\nwrote {file}; review its claim, its faults and any TODO, then run: sibcheck check{}",
+        "\nwrote {file}; review its faults and any TODO, then run: sibcheck check{}",
         Outside(selection)
     ));
     Ok(Exit::Holds)

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 use toml::de::DeValue;
 
 use super::values::{self, MAX_OPERATIONS};
-use crate::settings::{Options, Profile};
+use crate::settings::{FaultChanges, Options, Profile};
 
 /// The largest value of `max-down`.
 const MAX_DOWN: NonZeroU32 = NonZeroU32::new(100).unwrap();
@@ -24,9 +24,41 @@ pub(super) struct Key {
     pub(super) write: fn(&Options) -> Option<String>,
 }
 
+impl Key {
+    /// Its line in a profile with these options, if they have a value for it.
+    #[cfg(feature = "command-line")]
+    pub(super) fn line(&self, options: &Options) -> Option<String> {
+        (self.write)(options).map(|value| format!("{} = {value}", self.name))
+    }
+}
+
+/// The key `faults`. It is a list that replaces the default, or one of changes to the default.
+pub(super) const FAULTS: Key = Key {
+    name: "faults",
+    read: |options, value| {
+        let names = texts(value)?;
+        let changes = FaultChanges::parse(&names)?;
+        if changes == FaultChanges::default() {
+            options.survives = Some(values::faults(&names)?);
+        }
+        options.added_faults = changes.added;
+        options.declined_faults = changes.declined;
+        Ok(())
+    },
+    write: |options| {
+        let changes = options.fault_changes().names();
+        match &options.survives {
+            Some(WantedFaults::Named(faults)) => Some(list(values::fault_names(faults))),
+            Some(WantedFaults::All | WantedFaults::Usual) => Some(quoted(&"all")),
+            None if changes.is_empty() => None,
+            None => Some(list(changes.iter().map(String::as_str))),
+        }
+    },
+};
+
 macro_rules! keys {
     ($($name:literal => $field:ident, $read:expr, $write:expr;)*) => {
-        &[$(Key {
+        &[FAULTS, $(Key {
             name: $name,
             read: |options, value| $read(value).map(|value| options.$field = Some(value)),
             write: |options| options.$field.as_ref().map($write),
@@ -34,7 +66,7 @@ macro_rules! keys {
     };
 }
 
-/// All such keys, in the order in which they are written.
+/// All such keys.
 pub(super) const KEYS: &[Key] = keys! {
     "nodes" => nodes, count(100), u32::to_string;
     "node-names" => node_names, parsed, quoted;
@@ -57,10 +89,6 @@ pub(super) const KEYS: &[Key] = keys! {
     "leave-out" => leave_out, parsed, |kinds| list(kinds.to_string().split(','));
     "claim" => claim, parsed, quoted;
     "replica-monotonic" => replica_monotonic, boolean, bool::to_string;
-    "faults" => survives, faults, |faults| match faults {
-        WantedFaults::Named(faults) => list(values::fault_names(faults)),
-        WantedFaults::All | WantedFaults::Usual => quoted(&"all"),
-    };
     "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
     "replace-disks" => replace_disks, boolean, bool::to_string;
     "recovers" => recovers, boolean, bool::to_string;
@@ -164,10 +192,6 @@ fn ports(value: &DeValue<'_>) -> Result<LocalhostPorts, String> {
 
 fn variables(value: &DeValue<'_>) -> Result<Variables, String> {
     Ok(texts(value)?.try_into()?)
-}
-
-fn faults(value: &DeValue<'_>) -> Result<WantedFaults, String> {
-    values::faults(&texts(value)?)
 }
 
 /// A reader of one pattern for logs, or of an array of them. A comma is part of a pattern.

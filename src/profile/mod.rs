@@ -13,7 +13,7 @@ pub(crate) use keys::{in_own_words, list};
 #[cfg(feature = "command-line")]
 pub(crate) use reader::parse;
 #[cfg(feature = "command-line")]
-pub(crate) use template::template;
+pub(crate) use template::Template;
 
 /// The name under which a profile is found.
 pub(crate) const FILE_NAME: &str = "sibcheck.toml";

@@ -1,139 +1,168 @@
-//! Writes the profile that `sibcheck init` suggests. It declares what was observed, and mentions guesses in comments.
+//! Writes the profile that `sibcheck init` suggests.
+//!
+//! Its keys are what the user has declared, and the faults that a check would infer. These are additions, which take
+//! nothing away. All else that the probes have found is a comment: as a key, it would stop later checks from probing, and
+//! so from noticing that the program has gained a timer, a request or replication.
 
-use sibcheck_base::outside::Outside;
-use sibcheck_campaign::WantedFaults;
+use sibcheck_base::{outside::Outside, sorting::Order};
 use sibcheck_reports::words::wrapped;
-use sibcheck_simulator::{
-    plans::{Guarantee, Time},
-    simulation::FaultName,
-    workloads::WorkloadName,
-};
+use sibcheck_simulator::plans::{Guarantee, Time};
 
 use super::{
     PLANS_FOLDER, VERSION,
-    keys::{KEYS, Key, list, quoted},
+    keys::{FAULTS, KEYS, Key, list, quoted},
 };
-use crate::settings::{
-    ClaimOrLevel, Fact, Options, PreparedProgram, Rule, TimeMode, Topic, promise_alike,
-};
+use crate::settings::{Options, PreparedProgram, Rule, TimeMode};
 
 /// The width of comments.
 const WIDTH: usize = 80;
 
-/// The text of a profile for a program that was prepared in each of its dialects, of which there is at least one.
-pub(crate) fn template(command: &str, dialects: &[String], prepared: &[PreparedProgram]) -> String {
-    let options: Vec<Options> = prepared
-        .iter()
-        .map(|one| declarations(one, prepared))
-        .collect();
-    let mut lines = vec![
-        comment("What this program is and promises. Flags override these settings."),
-        format!("version = {VERSION}\ncommand = {}", quoted(&command)),
-        format!(
-            "plans = {}  # for `sibcheck keep` and `sibcheck replay`",
-            quoted(&PLANS_FOLDER)
-        ),
-    ];
-    lines.extend(heading("dialects", prepared));
-    let names = list(dialects.iter().map(String::as_str));
-    lines.push(format!(
-        "dialects = {}",
-        if names.len() > WIDTH {
-            names.replace("\", \"", "\",\n  \"")
-        } else {
-            names
+/// What `init` knows of a program.
+pub(crate) struct Template<'a> {
+    /// The command line, from the folder of the profile.
+    pub(crate) command: String,
+    /// The options that the user has given.
+    pub(crate) declared: &'a Options,
+    /// Whether the user has named the dialect.
+    pub(crate) has_declared_dialect: bool,
+    /// The names or paths of the dialects.
+    pub(crate) dialects: Vec<String>,
+    /// The results of the probes in each dialect.
+    pub(crate) prepared: &'a [PreparedProgram],
+}
+
+impl Template<'_> {
+    /// The text of the profile.
+    pub(crate) fn text(&self) -> String {
+        let sections = [self.declarations(), self.promises(), self.observations()];
+        let mut sections: Vec<_> = sections.iter().map(|lines| lines.join("\n")).collect();
+        sections.retain(|section| !section.is_empty());
+        sections.join("\n\n") + "\n"
+    }
+
+    fn dialects_line(&self) -> String {
+        let names = self.dialects.iter().map(String::as_str);
+        format!("dialects = {}", list(names))
+    }
+
+    /// The lines of what the user has declared, apart from the faults.
+    fn declarations(&self) -> Vec<String> {
+        let mut lines = vec![
+            comment("What this program is and promises. Flags override these settings."),
+            format!("version = {VERSION}"),
+            format!("command = {}", quoted(&self.command)),
+            format!(
+                "plans = {}  # for `sibcheck keep` and `sibcheck replay`",
+                quoted(&PLANS_FOLDER)
+            ),
+        ];
+        if self.has_declared_dialect {
+            lines.push(self.dialects_line());
         }
-    ));
-    let mut exceptions = vec![Vec::new(); prepared.len()];
-    for key in KEYS {
-        lines.extend(heading(key.name, prepared));
-        let shared = (key.write)(&options[0]);
-        // Lockstep and real time have no probe that `none` would spare.
-        let is_virtual = options
-            .iter()
-            .any(|options| options.time() == Some(Time::Virtual));
-        let is_written = |value: &&String| {
-            (*value != "false" || key.name == "recovers") && (is_virtual || *value != "\"none\"")
-        };
-        lines.extend(
-            shared
-                .iter()
-                .filter(is_written)
-                .map(|value| format!("{} = {value}", key.name)),
+        let keys = KEYS.iter().filter(|key| key.name != FAULTS.name);
+        lines.extend(keys.filter_map(|key| key.line(self.declared)));
+        lines
+    }
+
+    /// The lines of the faults, and comments on what is inferred or unknown.
+    fn promises(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        for one in self.prepared {
+            let rules = one.settings.inferred.iter();
+            let unknowns = one.facts.unknowns().into_iter();
+            let own = rules
+                .filter_map(|rule| explanation(rule))
+                .chain(unknowns.map(|unknown| format!("TODO: {unknown}.")));
+            for note in own {
+                if !notes.contains(&note) {
+                    notes.push(note);
+                }
+            }
+        }
+        let mut lines = vec![comment(
+            "The faults that it must survive. \"+NAME\" adds one to those that each check infers, and \"-NAME\" declines one. A \
+             list without signs replaces them.",
+        )];
+        lines.extend(notes.iter().map(|note| comment(note)));
+        let options = self.prepared.iter().map(|one| self.with_additions(one));
+        let options: Vec<_> = options.collect();
+        lines.extend(self.lines_of(&FAULTS, &options));
+        lines
+    }
+
+    /// The declared options, with the faults of a dialect that become additions.
+    fn with_additions(&self, one: &PreparedProgram) -> Options {
+        let mut options = self.declared.clone();
+        let rules = one.settings.inferred.iter();
+        for rule in rules.filter(|rule| is_addition(rule)) {
+            if let Guarantee::Survives(fault) = rule.guarantee {
+                options.added_faults.push(fault);
+            }
+        }
+        options.added_faults.order();
+        options
+    }
+
+    /// The results of the probes, as comments that can be turned into keys.
+    fn observations(&self) -> Vec<String> {
+        let observed: Vec<_> = self.prepared.iter().map(observed).collect();
+        let mut lines = Vec::new();
+        if !self.has_declared_dialect {
+            lines.push(self.dialects_line());
+        }
+        for key in KEYS.iter().filter(|key| key.line(self.declared).is_none()) {
+            lines.extend(self.lines_of(key, &observed));
+        }
+        if lines.is_empty() {
+            return lines;
+        }
+        let heading = comment(
+            "What the probes have found. Each check probes again, and so notices what the program gains. A line without its # \
+             saves that probe.",
         );
-        for (at, own) in options.iter().enumerate().skip(1) {
-            let value = (key.write)(own).filter(|value| {
-                is_exception(
-                    key,
-                    Some(value) != shared.as_ref(),
-                    &prepared[at],
-                    &prepared[0],
-                )
-            });
-            exceptions[at].extend(value.map(|value| format!("{} = {value}", key.name)));
-        }
+        let lines = lines.iter().map(|line| format!("# {line}"));
+        [heading].into_iter().chain(lines).collect()
     }
-    if exceptions.iter().any(|own| !own.is_empty()) {
-        lines.push("\n# Settings that apply to only one dialect.".to_owned());
-    }
-    for (one, own) in prepared
-        .iter()
-        .zip(exceptions)
-        .filter(|(_, own)| !own.is_empty())
-    {
-        lines.push(format!(
-            "dialect.{} = {{ {} }}",
-            quoted(one.subject.dialect()),
-            own.join(", ")
-        ));
-    }
-    lines.join("\n") + "\n"
-}
 
-/// Whether a dialect needs a value of its own for a key.
-fn is_exception(key: &Key, differs: bool, own: &PreparedProgram, first: &PreparedProgram) -> bool {
-    let is_alike = promise_alike(own.subject.dialect(), first.subject.dialect());
-    match key.name {
-        // Such a dialect has its default claim, unless one would be inferred.
-        "claim" if !is_alike => {
-            own.settings.shape.workload() == WorkloadName::Siblings
-                || own.details.declared.claim.is_some()
+    /// The lines of a key, given the options of each dialect: one line if they agree. Otherwise the declared value, and a line
+    /// for each dialect that differs from it.
+    fn lines_of(&self, key: &Key, options: &[Options]) -> Vec<String> {
+        let own: Vec<_> = options.iter().map(|options| key.line(options)).collect();
+        if own.windows(2).all(|pair| pair[0] == pair[1]) {
+            return own.into_iter().take(1).flatten().collect();
         }
-        "replace-disks" => false,
-        _ => differs,
+        let shared = key.line(self.declared);
+        let mut lines = Vec::from_iter(shared.clone());
+        for (one, line) in self.prepared.iter().zip(own) {
+            if let Some(line) = line
+                && Some(&line) != shared.as_ref()
+            {
+                lines.push(format!("dialect.{}.{line}", quoted(one.subject.dialect())));
+            }
+        }
+        lines
     }
 }
 
-/// The options that declare all that is certain in one dialect.
-fn declarations(one: &PreparedProgram, all: &[PreparedProgram]) -> Options {
-    let certain = one.settings.certain();
-    let mut options = one.facts.options.clone();
-    let declared = &one.details.declared;
-    options.ops = declared.ops;
-    options.clients = declared.clients;
-    options.keys = declared.keys;
-    options.groups = declared.groups;
-    // Lost requests harm no store, and `leave` is injected only in dialects that have it.
-    let survives = |fault: &FaultName| {
-        if fault.is_internal() {
-            return declared.added_faults.contains(fault);
-        }
-        let is_general = matches!(fault, FaultName::ClientLoss | FaultName::Leave);
-        certain.faults.contains(fault)
-            || is_general
-                && all
-                    .iter()
-                    .any(|other| other.settings.faults.contains(fault))
+/// Whether the fault of a rule is written down. A guess would turn a conditional finding into a violation of what nobody has
+/// promised. A fault that needs peers would fix the number of nodes.
+fn is_addition(rule: &Rule) -> bool {
+    !rule.is_guess && matches!(rule.guarantee, Guarantee::Survives(fault) if !fault.needs_peers())
+}
+
+/// The options that the probes of a dialect have chosen.
+fn observed(one: &PreparedProgram) -> Options {
+    let all = &one.facts.options;
+    let mut options = Options {
+        nodes: all.nodes,
+        node_names: all.node_names.clone(),
+        time: all.time,
+        period: all.period,
+        recovery: all.recovery,
+        agrees_first: all.agrees_first.filter(|agrees_first| *agrees_first),
+        leave_out: all.leave_out,
+        ..Options::default()
     };
-    options.survives.get_or_insert_with(|| {
-        WantedFaults::Named(FaultName::ALL.into_iter().filter(survives).collect())
-    });
-    options.claim = options
-        .claim
-        .or(match one.subject.dialect().transactions() {
-            Some(transactions) => transactions.level().map(ClaimOrLevel::Level),
-            None => Some(ClaimOrLevel::Claim(certain.shape.claim)),
-        });
     if one.subject.real_time_because().is_some() {
         options.time = Some(TimeMode(Some(Time::Real)));
     }
@@ -144,73 +173,30 @@ fn comment(text: &str) -> String {
     wrapped(&Outside(text).to_string(), "# ", "#   ", WIDTH)
 }
 
-/// The comments before a key, if it begins a section.
-fn heading(key: &str, prepared: &[PreparedProgram]) -> Vec<String> {
-    let first = &prepared[0];
-    let capability = |title: &str, topic| match &first.facts.topics[&topic] {
-        Fact::Declared => format!("{title}."),
-        Fact::Observed(evidence) => format!("{title}: {evidence}."),
-        Fact::Unknown(why) => format!("{title}: not fully known, since {why}."),
+/// The evidence for an addition, or for a guess the edits that decide it.
+fn explanation(rule: &Rule) -> Option<String> {
+    let (declare, decline) = match rule.guarantee {
+        Guarantee::Survives(fault) if is_addition(rule) => {
+            return Some(format!("{}: {}.", fault.name(), rule.evidence));
+        }
+        _ if !rule.is_guess => return None,
+        Guarantee::Survives(fault) => (
+            format!("\"+{}\" to faults", fault.name()),
+            format!("\"-{}\"", fault.name()),
+        ),
+        Guarantee::Recovery => ("recovers = true".into(), "recovers = false".into()),
+        Guarantee::Isolation => (
+            "claim = \"strict-serializable\"".into(),
+            "a weaker level".into(),
+        ),
+        Guarantee::Quorum => ("claim = \"quorum\"".into(), "claim = \"eventual\"".into()),
+        Guarantee::ReplacedDisks => (
+            "replace-disks = true".into(),
+            "replace-disks = false".into(),
+        ),
     };
-    let mut lines = vec![match key {
-        "dialects" => capability("Dialects", Topic::Dialects),
-        "nodes" => capability("Nodes", Topic::Nodes),
-        "time" => capability("Time", Topic::Time),
-        "ops" if first.details.declared.has_size() => "Run size.".to_owned(),
-        "leave-out" => capability("Unusual keys and values to omit", Topic::Values),
-        "claim" if first.details.declared.claim.is_some() => "The claim.".to_owned(),
-        "claim" if declarations(first, prepared).claim.is_none() => {
-            "No isolation level is required. To require one, add claim = \"serializable\"."
-                .to_owned()
-        }
-        "claim" => "The claim: the default for this dialect and number of nodes.".to_owned(),
-        "faults" => "The faults that it must survive. Besides these, it gets only the actions that it offers.".to_owned(),
-        _ => return Vec::new(),
-    }];
-    let rules = prepared.iter().flat_map(|one| &one.settings.inferred);
-    let mut guarantees = Vec::new();
-    for rule in rules {
-        let own_key = if rule.guarantee == Guarantee::Quorum {
-            "claim"
-        } else {
-            "faults"
-        };
-        if key == own_key && !guarantees.contains(&rule.guarantee) {
-            guarantees.push(rule.guarantee);
-            lines.push(explanation(rule));
-        }
-    }
-    if key == "faults" {
-        lines.extend(
-            first
-                .facts
-                .unknowns()
-                .iter()
-                .map(|unknown| format!("TODO: {unknown}.")),
-        );
-    }
-    [String::new()]
-        .into_iter()
-        .chain(lines.iter().map(|line| comment(line)))
-        .collect()
-}
-
-/// The evidence for a guarantee, and for a guess the edit that declares it.
-fn explanation(rule: &Rule) -> String {
-    let edit = match rule.guarantee {
-        Guarantee::Survives(fault) if !rule.is_guess => {
-            return format!("{}: {}.", fault.name(), rule.evidence);
-        }
-        Guarantee::Survives(fault) => format!("add {:?}", fault.name()),
-        Guarantee::Recovery => {
-            return "If it stops serving while no fault is in place, the result is UNKNOWN. To make that a failure, add recovers = true.".to_owned();
-        }
-        Guarantee::Isolation => "add claim = \"strict-serializable\"".to_owned(),
-        Guarantee::Quorum => "write claim = \"quorum\"".to_owned(),
-        Guarantee::ReplacedDisks => "add the line replace-disks = true".to_owned(),
-    };
-    format!(
-        "TODO: {edit} if the store promises that. Evidence: {}.",
+    Some(format!(
+        "TODO: add {declare} if the store promises that, or else {decline}. Evidence: {}.",
         rule.evidence
-    )
+    ))
 }

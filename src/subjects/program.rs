@@ -201,9 +201,11 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
             options.forget_time(has_namespaces);
         }
         let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
-        if let Some(WantedFaults::Named(faults)) = &mut options.survives
-            && faults.iter().any(needs_virtual)
-            && falls_back_to_real_time(&profile.overrides, observer)
+        let faults = match &mut options.survives {
+            Some(WantedFaults::Named(faults)) => faults,
+            _ => &mut options.added_faults,
+        };
+        if faults.iter().any(needs_virtual) && falls_back_to_real_time(&profile.overrides, observer)
         {
             faults.retain(|fault| !needs_virtual(fault));
         }
@@ -213,11 +215,13 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
 
 /// A shortfall for each declared fault that [`for_this_machine`] has taken from the options that are used.
 pub(crate) fn omitted_faults(declared: &Options, used: &Options) -> Vec<Shortfall> {
-    let (Some(declared), Some(used)) = (&declared.survives, &used.survives) else {
-        return Vec::new();
+    let faults_of = |options: &Options| match &options.survives {
+        Some(listed) => listed.of(&FaultName::ALL),
+        None => options.added_faults.clone(),
     };
-    let mut omitted = declared.of(&FaultName::ALL);
-    omitted.retain(|fault| used.of(&[*fault]).is_empty());
+    let used = faults_of(used);
+    let mut omitted = faults_of(declared);
+    omitted.retain(|fault| !used.contains(fault));
     omitted.into_iter().map(Shortfall::Fault).collect()
 }
 

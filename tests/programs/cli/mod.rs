@@ -3,6 +3,7 @@
 mod commands_after_a_fix;
 mod detection_and_usage;
 mod file_errors;
+mod init;
 mod pasted_commands;
 mod profiles;
 mod report_formats;
