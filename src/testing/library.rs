@@ -15,6 +15,10 @@ impl Check {
     pub fn library(&self, library: Library) -> Result<Statistics, Problem> {
         if self.nodes.or(self.clients).or(self.operations).is_some()
             || self.faults.is_some()
+            || !self.added_faults.is_empty()
+            || !self.declined_faults.is_empty()
+            || self.recovers.is_some()
+            || self.leave_out.is_some()
             || self.claim.is_some()
             || self.isolation.is_some()
         {

@@ -62,7 +62,7 @@ use sibcheck_importers::verify::{self, ClaimOrLevel};
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_simulator::{
     nodes::Serves,
-    plans::{InvariantName, LogRule, Plan, Shape},
+    plans::{Guarantee, InvariantName, LogRule, Plan, Shape},
     workloads::{Registers, Siblings, Workload},
 };
 use sibcheck_stores::Store;
@@ -82,7 +82,8 @@ const NO_TRANSACTIONS: &str = "an isolation level was given, but there are no tr
 /// The width of messages in columns.
 const WIDTH: usize = 100;
 
-/// How to check something. What is not given has its usual value.
+/// How to check something. What is given is declared. The rest has its usual value, or for a program is inferred as by
+/// `sibcheck check`.
 #[derive(Clone, Debug, Default)]
 pub struct Check {
     nodes: Option<u32>,
@@ -90,6 +91,10 @@ pub struct Check {
     operations: Option<u32>,
     runs: Option<u64>,
     faults: Option<Vec<FaultName>>,
+    added_faults: Vec<FaultName>,
+    declined_faults: Vec<FaultName>,
+    recovers: Option<bool>,
+    leave_out: Option<String>,
     claim: Option<Claim>,
     isolation: Option<Level>,
     seed: Option<u64>,
@@ -105,7 +110,7 @@ impl Check {
         Self::default()
     }
 
-    /// The number of nodes: 3 unless it is given, or 1 for a program.
+    /// The number of nodes: 3 unless it is given. That of a program is inferred.
     #[must_use]
     pub fn nodes(mut self, nodes: u32) -> Self {
         self.nodes = Some(nodes.max(1));
@@ -137,6 +142,24 @@ impl Check {
     #[must_use]
     pub fn faults(mut self, faults: impl IntoIterator<Item = FaultName>) -> Self {
         self.faults = Some(faults.into_iter().collect());
+        self
+    }
+
+    /// Demands one fault besides the others, as `--faults +NAME` does.
+    #[must_use]
+    pub fn with_fault(mut self, fault: FaultName) -> Self {
+        self.declined_faults.retain(|other| *other != fault);
+        if !self.added_faults.contains(&fault) {
+            self.added_faults.push(fault);
+        }
+        self
+    }
+
+    /// Declines one fault and keeps the others, as `--faults -NAME` does.
+    #[must_use]
+    pub fn without_fault(mut self, fault: FaultName) -> Self {
+        self.added_faults.retain(|other| *other != fault);
+        self.declined_faults.push(fault);
         self
     }
 
@@ -230,7 +253,7 @@ impl Check {
         if self.isolation.is_some() {
             return Err(Problem::unknown(NO_TRANSACTIONS));
         }
-        self.refuse_log_patterns()?;
+        self.refuse_settings_of_programs()?;
         if let Some(plan) = self.saved_plan()? {
             if plan.program.is_some() || plan.workload() != shape.workload() {
                 return Err(Problem::unknown(
@@ -255,7 +278,7 @@ impl Check {
     ///
     /// When the claim is violated, or the history cannot be read or decided.
     pub fn history(&self, text: &[u8]) -> Result<(), Problem> {
-        self.refuse_log_patterns()?;
+        self.refuse_settings_of_programs()?;
         let options = verify::Options {
             claim: self
                 .isolation
@@ -276,7 +299,12 @@ impl Check {
         }
     }
 
-    fn refuse_log_patterns(&self) -> Result<(), Problem> {
+    fn refuse_settings_of_programs(&self) -> Result<(), Problem> {
+        if self.recovers.is_some() || self.leave_out.is_some() {
+            return Err(Problem::unknown(
+                "recovers and leave_out apply only to programs",
+            ));
+        }
         self.log_patterns.first().map_or(Ok(()), |(rule, _)| {
             Err(Problem::unknown(format_args!(
                 "{} was given, but only programs have logs",
@@ -286,13 +314,20 @@ impl Check {
     }
 
     fn apply_bounds(&self, mut shape: Shape) -> Shape {
-        if let Some(faults) = &self.faults {
-            shape.faults.clone_from(faults);
-        }
+        shape.faults = self.adjusted(self.faults.as_ref().unwrap_or(&shape.faults));
         shape.clients = self.clients.unwrap_or(shape.clients);
         shape.operations = self.operations.unwrap_or(shape.operations);
         shape.claim = self.claim.unwrap_or_else(|| shape.usual_claim());
         shape
+    }
+
+    /// These faults with the added ones, and without the declined ones.
+    fn adjusted(&self, faults: &[FaultName]) -> Vec<FaultName> {
+        let added = self.added_faults.iter();
+        let added = added.filter(|fault| !faults.contains(fault));
+        let all = faults.iter().chain(added).copied();
+        all.filter(|fault| !self.declined_faults.contains(fault))
+            .collect()
     }
 
     /// The plan to replay, if one was given.
@@ -305,16 +340,11 @@ impl Check {
     fn run_saved<S: Subject>(&self, subject: &S, mut plan: Plan) -> Result<Tally, Problem> {
         let observed =
             Assumptions::replay(subject, &mut plan, Purpose::Repeat).map_err(Problem::unknown)?;
-        if let Some(guarantee) = plan.setup.assumes.first() {
-            return Err(Problem::unknown(format_args!(
-                "the plan fails only under {guarantee}; to demand that, remove its setup.assumes"
-            )));
-        }
         if observed.is_finding() {
             return Err(self.problem(
                 &subject.name(),
                 plan.network.seed,
-                SavedRun::new(subject, &plan, &observed, &[]).plan,
+                SavedRun::new(subject, &plan, &observed, &plan.setup.assumes).plan,
                 &observed,
             ));
         }
@@ -341,6 +371,9 @@ impl Check {
         mut plan: Plan,
         observed: &ObservedRun,
     ) -> Problem {
+        let mut needs = plan.setup.assumes.clone();
+        // A node that fails in another way during the step of recovery breaks no promise to recover.
+        needs.retain(|guarantee| *guarantee != Guarantee::Recovery || observed.lacks_recovery());
         let mut text = verdict(&*observed.run.history);
         if let Some(breach) = &observed.breach {
             let is_of_logs = observed.is_violation() && !observed.run.violates(None);
@@ -354,7 +387,7 @@ impl Check {
         let saved = self
             .folders
             .save(subject.to_owned(), number, &json, &page::of_run(observed));
-        Problem {
+        let mut problem = Problem {
             kind: if observed.is_violation() {
                 ProblemKind::Violation
             } else {
@@ -362,7 +395,9 @@ impl Check {
             },
             plan: Some(json),
             ..Problem::new(Outcome::Violated, format!("{text}  {saved}"))
-        }
+        };
+        problem.add_conditions(&needs);
+        problem
     }
 }
 

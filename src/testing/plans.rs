@@ -20,10 +20,18 @@ use crate::{
 const SHRINK_TIME: Duration = Duration::from_secs(10);
 
 /// Saves the finding of a test, and describes it.
-struct TestObserver<'a> {
+pub(super) struct TestObserver<'a> {
     check: &'a Check,
-
     problem: Mutex<Option<Problem>>,
+}
+
+impl<'a> TestObserver<'a> {
+    pub(super) fn new(check: &'a Check) -> Self {
+        Self {
+            check,
+            problem: Mutex::default(),
+        }
+    }
 }
 
 impl Observer for TestObserver<'_> {
@@ -65,14 +73,10 @@ impl Check {
             runs: vec![runs.unwrap_or(usual_runs)],
             shrink_for: self.shrink_for.or(Some(SHRINK_TIME)),
             no_kept: self.folders.no_kept || kept_folder.is_none(),
-            has_optional_faults: self.faults.is_none(),
+            has_optional_faults: self.faults.is_none() && self.added_faults.is_empty(),
             ..Job::default()
         };
-        let observer = TestObserver {
-            check: self,
-
-            problem: Mutex::default(),
-        };
+        let observer = TestObserver::new(self);
         let subjects = [subject(kept_folder.unwrap_or_default())];
         let mut report = search(&job, &subjects, &observer).map_err(Problem::unknown)?;
         if let Some(problem) = lock(&observer.problem).take() {

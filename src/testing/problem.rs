@@ -1,8 +1,9 @@
 //! Why a check from a Rust test did not pass.
 
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use sibcheck_checkers::Outcome;
+use sibcheck_simulator::plans::Guarantee;
 
 /// The kind of a [`Problem`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,7 +13,8 @@ pub enum ProblemKind {
     Violation,
     /// A node of a program died, broke the protocol or never responded, or a library panicked, and nothing was violated until then.
     NodeFailure,
-    /// The check could not be made, or too little was exercised to say that the claim holds.
+    /// The check could not be made, too little was exercised to say that the claim holds, or a finding is conditional: it
+    /// needs a promise that was not declared.
     Inconclusive,
 }
 
@@ -65,6 +67,25 @@ impl Problem {
         )
     }
 
+    /// Makes a finding conditional if it needs undeclared promises, and says how to demand and to decline each.
+    pub(super) fn add_conditions(&mut self, needs: &[Guarantee]) {
+        for guarantee in needs {
+            self.outcome = Outcome::Unknown;
+            self.kind = ProblemKind::Inconclusive;
+            // Writing to a string cannot fail.
+            let _ = write!(
+                self.text,
+                "\n  this finding is conditional: it needs {guarantee}, which the test does not declare"
+            );
+            if let Some([demand, decline]) = settings_of(*guarantee) {
+                let _ = write!(
+                    self.text,
+                    "\n    if the program promises that, add {demand}\n    if it does not, add {decline}"
+                );
+            }
+        }
+    }
+
     /// What went wrong.
     pub const fn kind(&self) -> ProblemKind {
         self.kind
@@ -79,4 +100,18 @@ impl Problem {
     pub fn plan(&self) -> Option<&str> {
         self.plan.as_deref()
     }
+}
+
+/// The calls of the builder that demand a guarantee and that decline it. Only `fuzz` guesses one that has none.
+fn settings_of(guarantee: Guarantee) -> Option<[String; 2]> {
+    Some(match guarantee {
+        Guarantee::Survives(fault) => {
+            ["with_fault", "without_fault"].map(|method| format!(".{method}(FaultName::{fault:?})"))
+        }
+        Guarantee::Quorum => ["Quorum", "Eventual"].map(|claim| format!(".claim(Claim::{claim})")),
+        Guarantee::Isolation => ["STRICT_SERIALIZABLE", "READ_UNCOMMITTED"]
+            .map(|level| format!(".isolation(Level::{level})")),
+        Guarantee::Recovery => [true, false].map(|holds| format!(".recovers({holds})")),
+        Guarantee::ReplacedDisks => return None,
+    })
 }

@@ -2,18 +2,14 @@
 
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_driver::{
-    driver::{Program, why_no_virtual_time},
-    program_under_test::ProgramUnderTest,
-};
+use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_simulator::plans::{LogPattern, LogRule};
 
-use sibcheck_simulator::plans::{DataKinds, LogPattern, LogRule, Shape, Time};
-
-use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally};
+use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally, plans::TestObserver};
 use crate::{
     job::Selector,
     settings::{ClaimOrLevel, Options, Profile},
-    subjects::{AnySubject, program::SelectedProgram},
+    subjects::{AnySubject, program::SelectedProgram, replayer::Replayer},
 };
 
 /// The usual number of runs of a program under each kind of fault.
@@ -42,6 +38,49 @@ impl Check {
         self
     }
 
+    /// Declares whether a program serves again once all faults have ended, as `--recovers` does.
+    #[must_use]
+    pub fn recovers(mut self, recovers: bool) -> Self {
+        self.recovers = Some(recovers);
+        self
+    }
+
+    /// The kinds of keys, values and requests that a program does not get, as `--leave-out` names them: `"all,cas"`. Unless
+    /// they are given, a probe finds those that the program does not support.
+    #[must_use]
+    pub fn leave_out(mut self, kinds: impl Into<String>) -> Self {
+        self.leave_out = Some(kinds.into());
+        self
+    }
+
+    /// What the builder declares about a program.
+    fn options(&self) -> Result<Options, Problem> {
+        let leave_out = self.leave_out.as_deref().map(str::parse).transpose();
+        let mut options = Options {
+            nodes: self.nodes,
+            clients: self.clients,
+            ops: self.operations,
+            leave_out: leave_out
+                .map_err(|why| Problem::unknown(format_args!("leave_out: {why}")))?,
+            claim: self
+                .isolation
+                .map(ClaimOrLevel::Level)
+                .or(self.claim.map(ClaimOrLevel::Claim)),
+            recovers: self.recovers,
+            log_never: self.patterns_of(LogRule::Never)?,
+            log_agree: self.patterns_of(LogRule::Agree)?,
+            log_sometimes: self.patterns_of(LogRule::Sometimes)?,
+            ..Options::default()
+        };
+        if let Some(faults) = &self.faults {
+            options.faults = Some(WantedFaults::Named(self.adjusted(faults)));
+        } else {
+            options.added_faults.clone_from(&self.added_faults);
+            options.declined_faults.clone_from(&self.declined_faults);
+        }
+        Ok(options)
+    }
+
     /// Compiles the patterns of a rule.
     fn patterns_of(&self, rule: LogRule) -> Result<Option<Vec<LogPattern>>, Problem> {
         let compile = |(_, text): &(_, String)| {
@@ -53,22 +92,18 @@ impl Check {
     }
 
     /// Checks a program that speaks Maelstrom's protocol on stdin and stdout, first without faults, then with more
-    /// and more of them.
+    /// and more of them. Like `sibcheck check`, it infers what is not given: the number of nodes, the faults, the values.
     ///
     /// # Errors
     ///
-    /// When the claim is violated, a node fails, or too little happened to tell.
+    /// When the claim is violated, a node fails, or too little happened to tell. A finding that needs an undeclared promise
+    /// is [inconclusive](ProblemKind::Inconclusive), and names the calls that demand and decline the promise.
     pub fn program(
         &self,
         command_line: impl IntoIterator<Item = impl Into<String>>,
         dialect: Dialect,
     ) -> Result<Tally, Problem> {
-        let logs = Options {
-            log_never: self.patterns_of(LogRule::Never)?,
-            log_agree: self.patterns_of(LogRule::Agree)?,
-            log_sometimes: self.patterns_of(LogRule::Sometimes)?,
-            ..Options::default()
-        };
+        let overrides = self.options()?;
         let argv = command_line.into_iter().map(Into::into).collect();
         // The folder stays if a node has failed in it.
         let folder = Temporary::new("test")
@@ -79,41 +114,24 @@ impl Check {
             kind: ProblemKind::NodeFailure,
             ..Problem::new(Outcome::Violated, failure.to_string())
         })?;
+        let mut profile = Profile {
+            command: Some((shell_words::join(&program.argv), "".into())),
+            only_dialect: Some(dialect.clone().into()),
+            program: Some(program),
+            overrides,
+            ..Profile::default()
+        };
         if let Some(mut plan) = self.saved_plan()? {
             if plan.program.as_ref().map(Dialect::name) != Some(dialect.name()) {
                 return Err(Problem::unknown(format_args!(
                     "the plan to replay was not made for the dialect {dialect}"
                 )));
             }
-            if plan.time == Time::Virtual && why_no_virtual_time().is_some() {
-                plan = plan.in_real_time();
-            }
-            if let Some(level) = self.isolation {
-                plan.declare_isolation(level);
-            }
-            plan.setup.add_log_patterns(logs.log_patterns());
+            let replayer = Replayer::new(profile, folder.path()).map_err(Problem::unknown)?;
+            let program = replayer.adapt(&mut plan, &TestObserver::new(self));
             let subject = ProgramUnderTest::for_replay(program, &plan).map_err(Problem::unknown)?;
             return self.run_saved(&subject.annotated(), plan);
         }
-        let mut profile = Profile {
-            command: Some((shell_words::join(&program.argv), "".into())),
-            only_dialect: Some(dialect.into()),
-            program: Some(program),
-            // A test has to do the same on every machine, so only the timers are probed.
-            overrides: Options {
-                nodes: self.nodes.or(Some(1)),
-                clients: self.clients,
-                ops: self.operations.or(Some(Shape::OPERATIONS)),
-                leave_out: Some(DataKinds::NONE),
-                faults: self.faults.clone().map(WantedFaults::Named),
-                claim: self
-                    .isolation
-                    .map(ClaimOrLevel::Level)
-                    .or(self.claim.map(ClaimOrLevel::Claim)),
-                ..logs
-            },
-            ..Profile::default()
-        };
         self.search(USUAL_RUNS_OF_PROGRAMS, |kept| {
             profile.plans = Some(kept);
             AnySubject::Program(Box::new(SelectedProgram {

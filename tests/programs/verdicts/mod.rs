@@ -5,5 +5,6 @@ mod conditional_findings;
 mod default_options;
 mod evidence;
 mod harness_effects;
+mod rust_tests;
 mod shortfalls;
 mod whole_runs;
