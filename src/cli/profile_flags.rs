@@ -68,7 +68,7 @@ pub(super) struct ProfileFlags {
     #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
     strict: Option<bool>,
 
-    /// How time passes for the program [default: auto, or real with --network namespaces]
+    /// How time passes for the program [default: auto]
     ///
     /// virtual: its clocks and timers follow the simulation (Linux only).
     ///
@@ -76,7 +76,7 @@ pub(super) struct ProfileFlags {
     ///
     /// real: it runs in the machine's time.
     ///
-    /// auto: virtual if the program works in it. Otherwise lockstep, or real if the program never becomes idle.
+    /// auto: virtual if the program works in it. Otherwise lockstep, or real for servers and for a program that never becomes idle.
     #[arg(long, group = "program")]
     time: Option<TimeMode>,
 

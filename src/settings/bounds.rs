@@ -118,7 +118,7 @@ pub(super) fn program_bounds(
     let mut shape = bounds(options, None, dialect.cloned(), nodes)?;
     // Real servers get defaults instead of the probes of capabilities, each of which would start a cluster.
     if options.has_namespaces() {
-        shape.time = options.time().unwrap_or(Time::Real);
+        shape.time = options.time().unwrap_or(Time::Virtual);
         shape.recovery = shape
             .recovery
             .or((nodes > 1).then_some(NetworkKind::RECOVERY));

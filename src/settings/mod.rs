@@ -15,6 +15,7 @@ mod options;
 mod probes;
 mod resolved;
 mod rules;
+mod servers;
 mod validation;
 
 pub(crate) use bounds::store_bounds;

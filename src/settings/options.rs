@@ -173,9 +173,14 @@ impl Options {
         self.time?.0
     }
 
+    /// Whether they declare virtual time, or leave the time open.
+    pub(super) fn permits_virtual_time(&self) -> bool {
+        self.time().is_none_or(|time| time == Time::Virtual)
+    }
+
     /// Whether a fault can be injected in their network and time.
     pub(super) fn supports(&self, fault: FaultName) -> bool {
-        self.network().supports(fault) || self.time() == Some(Time::Virtual)
+        self.network().supports(fault) || self.permits_virtual_time()
     }
 
     /// Removes the time, and the failover time, which only servers use without virtual time.

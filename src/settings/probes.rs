@@ -285,6 +285,7 @@ impl Probes {
             is_dialect_guessed: self.prober.guessed.as_ref() == Some(dialect),
         };
         draft.declared.configure(&mut draft.program);
+        draft.choose_server_time()?;
         self.prober.speak(dialect.clone());
         self.observe(&mut draft, Topic::Nodes, Self::cluster)?;
         if !self.prober.has_started() {

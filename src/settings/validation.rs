@@ -138,12 +138,12 @@ fn validate_namespaces(options: &Options, shape: &Shape) -> Result<(), SettingsE
         ("--bursts", options.bursts),
     ] {
         refuse!(
-            is_given && options.time() != Some(Time::Virtual),
+            is_given && !options.permits_virtual_time(),
             "{flag} cannot be combined with --network namespaces in real time; add --time virtual, or leave {flag} out"
         );
     }
     refuse!(
-        shape.conditions.latency.is_some() && options.time() != Some(Time::Virtual),
+        shape.conditions.latency.is_some() && !options.permits_virtual_time(),
         "--network namespaces cannot set latencies in real time; add --time virtual, or leave --latency out"
     );
     let (ports, nodes) = (
