@@ -23,7 +23,7 @@ pub(crate) use draft::PreparedProgram;
 pub(crate) use exclusions::PlanScope;
 pub(crate) use facts::{Fact, Topic};
 pub(crate) use options::{
-    FaultChanges, NamedDialect, Options, Period, Profile, StartDate, TimeMode, promise_alike,
+    FaultChanges, NamedDialect, Options, Period, Profile, StartDate, TimeMode,
 };
 pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;

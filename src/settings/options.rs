@@ -370,7 +370,7 @@ impl Profile {
 }
 
 /// Whether two dialects have the same kind of object and the same default claim, so that one claim can be meant for both.
-pub(crate) fn promise_alike(one: &Dialect, other: &Dialect) -> bool {
+fn promise_alike(one: &Dialect, other: &Dialect) -> bool {
     let default = |dialect: &Dialect| {
         let claim = Shape::of_program(dialect.clone(), Shape::NODES).claim;
         (

@@ -1,6 +1,6 @@
 //! Chooses the time of servers in namespaces: virtual, unless the machine or the cluster cannot work in it.
 
-use sibcheck_campaign::{Planner as _, Purpose, RunError, Subject as _};
+use sibcheck_campaign::{Planner as _, Purpose, RunError};
 use sibcheck_driver::driver::why_no_virtual_time;
 use sibcheck_simulator::plans::{Shape, Time};
 

@@ -345,20 +345,20 @@ fn add_optional_requests(acts: &mut Vec<Vec<Act>>, plan: &mut Plan, left_out: Da
     };
     let dialect = plan.program.as_ref();
     let has = |act| dialect.is_some_and(|dialect| dialect.lacks(act).is_none());
-    let has_cas = has(cas(0)) && !left_out.has_cas();
-    let has_delete = has(registers::Act::Delete.into());
-    if !has_cas && !has_delete {
+    let tries_cas = has(cas(0)) && !left_out.has_cas();
+    let tries_delete = has(registers::Act::Delete.into());
+    if !tries_cas && !tries_delete {
         return;
     }
     let value = plan.add_plain_value();
     let mut plain = vec![registers::Act::Write { value }.into()];
-    if has_cas {
+    if tries_cas {
         for (value, acts) in (0..).zip(acts.iter_mut()) {
             acts.push(cas(value));
         }
         plain.extend([cas(plan.add_plain_value()), cas(value)]);
     }
-    if has_delete {
+    if tries_delete {
         plain.push(registers::Act::Delete.into());
     }
     acts.push(plain);
