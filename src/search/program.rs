@@ -54,6 +54,8 @@ pub(super) struct ProgramSearch<'a> {
     announced: Vec<String>,
     /// The guesses that findings in any dialect need.
     refuted: Vec<Guarantee>,
+    /// The results of the small runs that had a conditional finding.
+    small_findings: Vec<SubjectResult>,
     /// The folder of its nodes, unless a Rust test has one. It is dropped after all that uses it.
     _folder: Option<Temporary>,
 }
@@ -86,6 +88,7 @@ impl<'a> ProgramSearch<'a> {
             begun: Vec::new(),
             announced: Vec::new(),
             refuted: Vec::new(),
+            small_findings: Vec::new(),
             _folder: folder,
         })
     }
@@ -233,10 +236,11 @@ impl<'a> ProgramSearch<'a> {
     }
 
     /// Adds the results of some dialects, and names those that have none.
-    fn report(&self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
+    fn report(&mut self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
         let job = self.context.job;
         let supported_dialects = &self.probes.supported_dialects;
         let mut own = Results::default();
+        own.report.subjects.append(&mut self.small_findings);
         if job.policy().plans_runs {
             // Results come in the order of the dialects, but one that ends the check comes last.
             targets.order_by_key(|target| {
@@ -328,12 +332,19 @@ impl SubjectSearch for ProgramSearch<'_> {
 
     fn end_phase(&mut self, results: &mut Results) -> bool {
         let targets: Vec<_> = self.targets.drain(..).flatten().collect();
-        // Small runs have a result only if they end the check.
+        // Small runs have a result only if they end the check, or have a finding.
         let has_finding = targets
             .iter()
             .any(|target| target.progress().has_certain_finding);
         if !self.steps.is_empty() && !has_finding && !self.context.observer.interrupt().is_raised()
         {
+            let mut small = Results::default();
+            for target in targets {
+                target.report(&mut small);
+            }
+            let subjects = small.report.subjects.into_iter();
+            self.small_findings
+                .extend(subjects.filter(|result| result.proof.is_some()));
             return true;
         }
         self.report(targets, results);

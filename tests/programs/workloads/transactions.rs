@@ -101,6 +101,10 @@ fn an_anomaly_of_an_undeclared_level_is_conditional() {
     let mut saved = results_in(folder.join("sibcheck-results")).unwrap();
     let plan = saved.next().unwrap().unwrap().path().join("plan.json");
     let replay = format!("replay {}", plan.strip_prefix(&folder).unwrap().display());
+    // Without a size, the small runs find it, and the later runs no longer demand the level.
+    let unsized_check =
+        "check --dialect txn-list-append --seed 1 --runs 3 --faults none --shrink-for 0s";
+    run(unsized_check, "--cached").expect(3, &words[1..]);
     run(&replay, "--cached").expect(3, &["a level above read-uncommitted"]);
     run(&replay, "").expect(0, &[]);
     for (level, code) in [("strict-serializable", 1), ("serializable", 0)] {
