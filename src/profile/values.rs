@@ -150,8 +150,8 @@ impl FaultChanges {
                 adds = name.starts_with('+');
             }
             let name = name.strip_prefix(['+', '-']).unwrap_or(name);
-            let named = match faults(&[name.to_owned()])? {
-                WantedFaults::Named(named) if !named.is_empty() => named,
+            let wanted = match faults(&[name.to_owned()])? {
+                WantedFaults::Named(wanted) if !wanted.is_empty() => wanted,
                 _ => {
                     return Err(
                         "--faults: all and none cannot be added or declined; drop the sign"
@@ -164,7 +164,7 @@ impl FaultChanges {
             } else {
                 &mut changes.declined
             };
-            list.extend(named);
+            list.extend(wanted);
             list.order();
             list.dedup();
         }

@@ -11,7 +11,7 @@ use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::D
 
 use super::vocabulary::add_vocabulary;
 use crate::{
-    settings::{Fact, NamedDialect, PreparedProgram, Probes, Topic},
+    settings::{DialectDoubt, Fact, NamedDialect, PreparedProgram, Probes, Topic},
     subjects::program::{SelectedProgram, has_fallen_back, omitted_faults},
 };
 
@@ -130,6 +130,36 @@ fn add_effects_of_faults(
     }
 }
 
+/// Adds the warnings that the dialect, the network and the time of a program call for.
+fn add_warnings(checked: &mut SubjectResult, prepared: &PreparedProgram, state: &CampaignState) {
+    let details = &prepared.details;
+    let has_written = checked.tally.writes.ok > 0;
+    let has_served = has_written && checked.tally.reads.ok > 0;
+    let mut warnings = Vec::new();
+    match details.doubt {
+        Some(DialectDoubt::BrokenHandler) if checked.proof.is_some() || !has_written => warnings.push(
+            "this dialect is checked because the program has a handler for one of its requests; if it is not meant to work, \
+             respond with error 10, or give --dialect",
+        ),
+        Some(DialectDoubt::NoWrittenValue) if checked.failed() || !has_served => warnings.push(
+            "this dialect is a guess, since the program handles only some of its requests; if the program has requests of its \
+             own, describe them in a dialect file (docs/reference/dialect-files.md), and give --dialect FILE",
+        ),
+        _ => {}
+    }
+    if details.declared.has_namespaces() && state.coverage().has_no_peer_traffic() {
+        warnings.push("no packet went from one node to another; if they look for their peers on localhost, give --localhost-ports");
+    }
+    if state.shape.time == Time::Lockstep
+        && prepared.settings.faults.contains(&FaultName::Crash)
+        && checked.proof.is_none()
+    {
+        warnings.push("without --time virtual, nodes crash only when they are idle");
+    }
+    let warnings = warnings.into_iter().map(str::to_owned);
+    checked.basis.warnings.extend(warnings);
+}
+
 /// Adds what the probes and the runs have shown of a program to a result.
 pub(super) fn add_figures(
     checked: &mut SubjectResult,
@@ -169,30 +199,7 @@ pub(super) fn add_figures(
         .basis
         .warnings
         .extend(has_fallen_back().then(|| NO_VIRTUAL_TIME.to_owned()));
-    if details.seems_broken && (checked.proof.is_some() || checked.tally.writes.ok == 0) {
-        let why = "this dialect is checked because the program has a handler for one of its requests; if it is not meant \
-                   to work, respond with error 10, or give --dialect";
-        checked.basis.warnings.push(why.to_owned());
-    }
-    let has_served = checked.tally.writes.ok > 0 && checked.tally.reads.ok > 0;
-    if details.is_dialect_guessed && (checked.failed() || !has_served) {
-        let why = "this dialect is a guess, since the program handles only some of its requests; if the program has requests of \
-                   its own, describe them in a dialect file (docs/reference/dialect-files.md), and give --dialect FILE";
-        checked.basis.warnings.push(why.to_owned());
-    }
-    if declared.has_namespaces() && state.coverage().has_no_peer_traffic() {
-        let why = "no packet went from one node to another; if they look for their peers on localhost, give --localhost-ports";
-        checked.basis.warnings.push(why.to_owned());
-    }
-    if state.shape.time == Time::Lockstep
-        && prepared.settings.faults.contains(&FaultName::Crash)
-        && checked.proof.is_none()
-    {
-        checked
-            .basis
-            .warnings
-            .push("without --time virtual, nodes crash only when they are idle".to_owned());
-    }
+    add_warnings(checked, prepared, state);
     if checked.proof.is_none() {
         checked.basis.broken_promises = broken_claim(prepared, state);
     }

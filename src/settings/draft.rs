@@ -42,12 +42,19 @@ pub(crate) struct Draft {
     pub(crate) is_paced: bool,
     /// Why its clock could not be virtualized, if that was tried.
     pub(crate) clock_refused: Option<String>,
-    /// Whether the dialect was detected only by a handler that does not work.
-    pub(crate) seems_broken: bool,
+    /// Why the program may not be meant to speak the dialect, if its detection was not certain.
+    pub(crate) doubt: Option<DialectDoubt>,
     /// All dialects that the program speaks. Small runs begin before these are known, and have none.
     pub(crate) supported_dialects: Vec<Dialect>,
-    /// Whether its dialect was detected although no read in it returned a written value.
-    pub(crate) is_dialect_guessed: bool,
+}
+
+/// A reason to doubt a detected dialect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DialectDoubt {
+    /// It was detected only by a handler that does not work.
+    BrokenHandler,
+    /// No read in it returned a written value.
+    NoWrittenValue,
 }
 
 /// A program that is ready to be checked in one dialect.

@@ -19,7 +19,7 @@ mod servers;
 mod validation;
 
 pub(crate) use bounds::store_bounds;
-pub(crate) use draft::PreparedProgram;
+pub(crate) use draft::{DialectDoubt, PreparedProgram};
 pub(crate) use exclusions::PlanScope;
 pub(crate) use facts::{Fact, Topic};
 pub(crate) use options::{

@@ -28,7 +28,7 @@ use sibcheck_simulator::{
 use super::{
     ClaimOrLevel, SettingsError,
     bounds::program_bounds,
-    draft::{Draft, PreparedProgram},
+    draft::{DialectDoubt, Draft, PreparedProgram},
     experiments::run_experiments,
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Profile},
@@ -280,9 +280,14 @@ impl Probes {
             is_restless: false,
             is_paced: false,
             clock_refused: None,
-            seems_broken: self.prober.seems_broken(dialect),
+            doubt: if self.prober.guessed.as_ref() == Some(dialect) {
+                Some(DialectDoubt::NoWrittenValue)
+            } else if self.prober.seems_broken(dialect) {
+                Some(DialectDoubt::BrokenHandler)
+            } else {
+                None
+            },
             supported_dialects: Vec::new(),
-            is_dialect_guessed: self.prober.guessed.as_ref() == Some(dialect),
         };
         draft.declared.configure(&mut draft.program);
         draft.choose_server_time()?;

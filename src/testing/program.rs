@@ -109,11 +109,12 @@ impl Check {
         let folder = Temporary::new("test")
             .map_err(Problem::unknown)?
             .keeping_content();
-        let program = Program::new(argv, dialect.clone(), folder.path().to_owned());
+        let program = Program::new(argv, dialect, folder.path().to_owned());
         program.look_up().map_err(|failure| Problem {
             kind: ProblemKind::NodeFailure,
             ..Problem::new(Outcome::Violated, failure.to_string())
         })?;
+        let dialect = program.dialect.clone();
         let mut profile = Profile {
             command: Some((shell_words::join(&program.argv), "".into())),
             only_dialect: Some(dialect.clone().into()),

@@ -392,41 +392,10 @@ fn transactions_keep_their_marks_and_may_repeat_values() {
             "UNKNOWN (claim read-committed) Aborted read: ",
         ),
         (
-            &[(write, aborted), (read, "")],
-            "",
-            3,
-            "--claim read-uncommitted",
-        ),
-        (
-            &[(write, aborted), (read, "")],
-            "--claim read-uncommitted",
-            0,
-            "VALID",
-        ),
-        (&[(write, aborted), (read, "")], strict, 1, "Aborted read: "),
-        (
-            &[(write, aborted), (read, "")],
-            "--format json",
-            3,
-            "undeclared_level",
-        ),
-        (
             &[(write, ""), (read, "")],
             "",
             0,
             "VALID (claim strict-serializable)",
-        ),
-        (
-            &[(write, aborted), (read, "")],
-            "--format junit",
-            3,
-            "Aborted read: ",
-        ),
-        (
-            &[(write, aborted), (read, "")],
-            "--format markdown",
-            3,
-            "Aborted read: ",
         ),
         (&[append, append, (r#"["r",1,[7,7]]"#, "")], strict, 0, ""),
         (
@@ -457,6 +426,22 @@ fn transactions_keep_their_marks_and_may_repeat_values() {
     ] {
         verify("transactions", &records(transactions), flags).expect(code, &[words]);
     }
+    let aborted_read = records(&[(write, aborted), (read, "")]);
+    for (flags, code, words) in [
+        ("", 3, "--claim read-uncommitted"),
+        ("--claim read-uncommitted", 0, "VALID"),
+        (strict, 1, "Aborted read: "),
+        ("--format json", 3, "undeclared_level"),
+        ("--format junit", 3, "Aborted read: "),
+        ("--format markdown", 3, "Aborted read: "),
+    ] {
+        verify("transactions", &aborted_read, flags).expect(code, &[words]);
+    }
+}
+
+#[test]
+fn a_level_applies_only_to_transactions_and_may_come_from_a_results_file() {
+    let strict = "--claim strict-serializable";
     let bank =
         edn("1 transfer :value {:from 0 :to 1 :amount 1} > :ok; 1 read > :ok :value {0 5, 1 5}");
     verify("transactions", &bank, strict).expect(3, &[]);

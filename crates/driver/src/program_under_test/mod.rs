@@ -365,14 +365,8 @@ impl ProgramUnderTest {
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         add_situations(&mut recorded.run, &mut nodes);
-        // A steady schedule gets Maelstrom's verdict.
-        if self.schedule.steady_for.is_some()
-            && plan.claim == Claim::Eventual
-            && let Some(history) = (&mut recorded.history as &mut dyn Any).downcast_mut()
-            && collections::excuse_lost_commits(history)
-        {
-            recorded.run.facts.note(Fact::LostCommits, true);
-        }
+        let has_lost_commits = self.excuse_lost_commits(plan, &mut recorded.history);
+        recorded.run.facts.note(Fact::LostCommits, has_lost_commits);
         stats.has_threads |= nodes.have_threads();
         recorded.run.shortfalls = self.shortfalls(plan, &nodes);
         nodes.finish();
@@ -389,16 +383,13 @@ impl ProgramUnderTest {
         let busy = failure.take_if(|failure| failure.kind() == FailureKind::BusyMachine);
         recorded.run.machine_was_busy = busy.is_some();
         // The search reports a death that a fault has caused, with the promise that it needs.
+        let faults = &recorded.run.faults;
         if stats.is_probe
-            && recorded
-                .run
-                .faults
-                .iter()
-                .all(|fault| fault.began.is_none())
+            && faults.iter().all(|fault| fault.began.is_none())
             && let Some(failure) = &failure
         {
-            self.probe_deaths
-                .record(failure, nodes.status.last_request());
+            let request = nodes.status.last_request();
+            self.probe_deaths.record(failure, request);
         }
         let breach = gravest(failure, log_violation, &recorded.run);
         let is_interrupted = breach
@@ -470,6 +461,15 @@ impl ProgramUnderTest {
             logs,
             breach,
         })
+    }
+
+    /// Excuses the lost commits in a history with a steady schedule, which gets Maelstrom's verdict. Returns whether it had any.
+    fn excuse_lost_commits(&self, plan: &Plan, history: &mut dyn Any) -> bool {
+        self.schedule.steady_for.is_some()
+            && plan.claim == Claim::Eventual
+            && history
+                .downcast_mut()
+                .is_some_and(collections::excuse_lost_commits)
     }
 
     /// Whether a breach is only an interruption. Any is after a signal, since Slurm and systemd signal the nodes too.

@@ -130,16 +130,16 @@ impl Observation {
                 self.failure.get_or_insert_with(Problem::silence);
                 continue;
             };
-            let has_value = client.has_plain_value(cluster, key)?;
+            let remains = client.has_plain_value(cluster, key)?;
             let is_error = type_of(&response) == "error";
             let code = ErrorCode::of(&response);
             let outcome = Outcome::Response {
                 is_acknowledged: type_of(&response).strip_suffix("_ok") == Some(type_of(&body)),
                 is_error,
                 code,
-                has_effect: had_value == Some(true) && has_value == Some(false),
+                has_effect: had_value == Some(true) && remains == Some(false),
             };
-            had_value = has_value;
+            had_value = remains;
             self.outcomes.push(outcome);
             self.text += &Json::Object(response).to_string();
             if is_error && !outcome.is_mismatch(request) {

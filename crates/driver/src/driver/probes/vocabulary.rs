@@ -477,7 +477,7 @@ fn check_returned<W: Workload>(returned: &[Json], value: &Json) -> Result<(), Pr
     let other = match returned {
         [one] if same::<W>(one, value) => return Ok(()),
         [] | [Json::Null] => return Err(Problem::Lost),
-        [one] => display::value(one).to_string(),
+        [one] => display::value(one),
         several => format!("{} siblings", several.len()),
     };
     let value = display::value(value);
