@@ -15,8 +15,8 @@ use sibcheck_simulator::{
 
 use super::{
     Prober,
-    requests::{OptionalRequest, Support},
-    vocabulary::ProbeClient,
+    requests::Support,
+    vocabulary::{OptionalRequest, ProbeClient},
 };
 
 /// The position of the first dialect of registers that can be extended.

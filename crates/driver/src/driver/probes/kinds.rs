@@ -26,8 +26,8 @@ use sibcheck_simulator::{
 
 use super::{
     Prober,
-    requests::{OptionalRequest, Support},
-    vocabulary::{ProbeClient, Problem, describe_error},
+    requests::Support,
+    vocabulary::{OptionalRequest, ProbeClient, Problem, describe_error},
 };
 
 /// A kind of keys or values that the runs leave out.

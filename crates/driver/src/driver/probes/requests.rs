@@ -12,7 +12,7 @@ use super::{
     cluster::ProbeCluster,
     error::ProbeError,
     reaction::Reaction,
-    vocabulary::{ProbeClient, Problem, describe_error},
+    vocabulary::{OptionalRequest, ProbeClient, Problem, describe_error},
 };
 use crate::driver::FailureKind;
 
@@ -34,14 +34,6 @@ impl Support {
     pub const fn is_demanded(&self) -> bool {
         matches!(self, Self::Handled | Self::Failed(_))
     }
-}
-
-/// A request without which a store can be checked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum OptionalRequest {
-    Cas,
-    Delete,
-    Membership(Change),
 }
 
 /// What became of one request.

@@ -10,13 +10,11 @@ use sibcheck_simulator::{
     protocol::ErrorCode,
     workloads::{ClientRequest, Codec, Schema as _, Workload},
 };
-use sibcheck_stores::Key;
+use sibcheck_stores::{Change, Key};
 
 use crate::driver::FailureKind;
 
-use super::{
-    Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError, requests::OptionalRequest,
-};
+use super::{Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError};
 
 /// The number of attempts per node to write a plain value, for nodes that need consensus to respond.
 pub(super) const ROUNDS: usize = 4;
@@ -84,6 +82,14 @@ pub(super) fn describe_error(error: &ProbeError) -> String {
         ProbeError::Untraceable(why) => why.clone(),
         ProbeError::NeverIdle => "never becomes idle".to_owned(),
     }
+}
+
+/// A request without which a store can be checked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OptionalRequest {
+    Cas,
+    Delete,
+    Membership(Change),
 }
 
 /// A client that sends requests to one node of a probe cluster.
