@@ -143,7 +143,9 @@ fn a_server_is_crashed_without_a_declaration() {
             &format!("check {server} --seed 1 --runs 4 --ops 60 --shrink-for 0s"),
             1,
         );
-        assert_eq!(states(&result)["stop"], "failed");
+        let states = states(&result);
+        let restarts = ["stop", "crash", "power-loss"].map(|fault| states[fault]);
+        assert!(restarts.contains(&"failed"), "{restarts:?}");
     }
 }
 

@@ -251,7 +251,7 @@ fn nothing_is_left_after_a_signal() {
         let mut command = check_in_namespaces(
             &folder,
             &[],
-            "--dialect lin-kv --all-faults-at-once --for 10m",
+            "--dialect lin-kv --time real --all-faults-at-once --for 10m",
         );
         let mut run: Child = command
             .stdout(Stdio::null())
@@ -314,9 +314,9 @@ fn without_user_namespaces_the_error_explains_how_to_allow_them() {
 fn options_of_the_simulated_network_are_refused() {
     let folder = empty_folder("namespaces-options");
     for (options, word) in [
-        ("--bin cat --faults loss", "partition, pause"),
+        ("--bin cat --time real --faults loss", "partition, pause"),
         ("--bin cat --time lockstep", "leave --time lockstep out"),
-        ("--bin cat --latency 5ms", "leave --latency out"),
+        ("--bin cat --time real --latency 5ms", "leave --latency out"),
         ("--bin cat --nodes 17", "16 nodes"),
         ("--store raft", "--store"),
     ] {

@@ -232,7 +232,8 @@ fn small_files_are_checked_as_their_options_say() {
         (&plume, "--initial 1", 2, "leave --initial and --null out"),
     ] {
         fs::write(folder.join("h"), text).unwrap();
-        run_words(&folder, &format!("verify h {options} --verbose")).expect(code, &[words]);
+        run_words(&folder, format!("verify h --verbose {options}").trim_end())
+            .expect(code, &[words]);
     }
 }
 

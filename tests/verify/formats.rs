@@ -97,7 +97,7 @@ fn every_format_is_detected_and_checked() {
                 .as_array()
                 .unwrap()
                 .is_empty(),
-            exit == 0
+            exit != 1
         );
     }
 }

@@ -357,5 +357,5 @@ fn verdicts_of_every_unknown_satisfy_their_schema() {
         assert!(!accepts(&schema, &schema, &json), "{json:#}");
         seen += 1;
     }
-    assert_eq!(seen, 14);
+    assert_eq!(seen, 15);
 }

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use crate::support::{CommandOutput, TEST_NODES, empty_folder, have, of_each, run_line};
+use crate::support::{CommandOutput, TEST_NODES, empty_folder, for_each_parallel, have, run_line};
 
 fn bin(habit: &str) -> String {
     format!("--bin 'python3 {TEST_NODES}/sloppy.py {habit}'")
@@ -33,7 +33,7 @@ fn what_maelstrom_accepts_passes() {
         "first-on-line read",
         "body-field init",
     ];
-    of_each(&habits, |habit| {
+    for_each_parallel(&habits, |habit| {
         test(habit).expect(0, &[]);
     });
 }
@@ -52,7 +52,7 @@ fn what_maelstrom_rejects_fails() {
         ("no-reply-to init", "without in_reply_to"),
         ("blank read", "blank"),
     ];
-    of_each(&habits, |(habit, words)| {
+    for_each_parallel(&habits, |(habit, words)| {
         test(habit).expect(4, &["Maelstrom", words]);
     });
 }
@@ -68,7 +68,7 @@ fn what_maelstrom_loses_is_lost() {
         "no-reply-to read",
         "second-on-line read",
     ];
-    of_each(&habits, |habit| {
+    for_each_parallel(&habits, |habit| {
         test(habit).expect(4, &["lost as in Maelstrom"]);
     });
 }

@@ -5,7 +5,7 @@
 
 use std::{fs, path::Path};
 
-use crate::support::{CommandOutput, TEST_NODES, empty_folder, have, of_each, run_line};
+use crate::support::{CommandOutput, TEST_NODES, empty_folder, for_each_parallel, have, run_line};
 
 fn check_in(folder: &Path, habit: &str) -> CommandOutput {
     let check = "check --seed 1 --runs 1 --ops 30 --leave-out all,cas --shrink-for 0s --jobs 1";
@@ -29,7 +29,7 @@ fn a_failed_attempt_to_replicate_gets_three_nodes() {
         ("omits-address", 1),
         ("thread-exits", 4),
     ];
-    of_each(&habits, |(habit, code)| {
+    for_each_parallel(&habits, |(habit, code)| {
         check(habit).expect(*code, &["3 nodes"]);
     });
 }
@@ -40,7 +40,7 @@ fn a_store_that_makes_no_attempt_gets_one_node() {
         return;
     }
     let habits = ["plain", "logs-traceback", "looks-for-n0", "runs-alone"];
-    of_each(&habits, |habit| {
+    for_each_parallel(&habits, |habit| {
         check(habit).expect(0, &["1 node"]);
     });
 }
