@@ -314,7 +314,8 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
         let mut steps = Vec::new();
         for (key, acts) in (0..).zip(&acts) {
             steps.extend(acts.iter().map(|&act| PlanStep {
-                think_ns: std::mem::take(&mut think_ns),
+                // Without a pause, an operation would count as concurrent with the one before it.
+                think_ns: std::mem::replace(&mut think_ns, Nanos::from_micros(1)),
                 node,
                 key: if has_keys { key } else { 0 },
                 act,
