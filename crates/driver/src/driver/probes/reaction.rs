@@ -13,6 +13,7 @@ pub(super) struct Reaction {
 
 impl Reaction {
     pub(super) fn new(requests: &str, description: &str) -> Self {
+        let description = split_camel_case(description);
         let words = description.split(|letter: char| !letter.is_alphanumeric());
         Self {
             requests: requests.to_lowercase().replace('_', ""),
@@ -30,6 +31,18 @@ impl Reaction {
     }
 }
 
+/// Takes names such as `handleDelete` apart, since a program may make them from the type of a request.
+fn split_camel_case(text: &str) -> String {
+    let mut split = String::new();
+    for letter in text.chars() {
+        if letter.is_uppercase() && split.ends_with(char::is_lowercase) {
+            split.push(' ');
+        }
+        split.push(letter);
+    }
+    split
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -42,6 +55,8 @@ mod tests {
         );
         let generate = |description| Reaction::new(r#"{"type":"generate"}"#, description);
         assert!(unknown.is_like(&generate("12:00:02 no handler for Generate")));
+        let method = Reaction::new(r#"{"type":"echo"}"#, "no method handleEcho");
+        assert!(method.is_like(&generate("no method handleGenerate")));
         assert!(!unknown.is_like(&generate("12:00:02 nil pointer in Generate")));
     }
 }

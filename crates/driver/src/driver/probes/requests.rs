@@ -145,12 +145,8 @@ impl Observation {
         Ok(had_value.is_some() && !self.outcomes.contains(&Outcome::Silence))
     }
 
-    /// Its words, without the real and the made-up type, which may be part of a longer name such as `handleDelete`.
     fn reaction(&self) -> Reaction {
-        let kind = self.kind.to_lowercase();
-        let text = self.text.to_lowercase();
-        let text = text.replace(&kind, "").replace(&made_up(&kind), "");
-        Reaction::new(&Json::from(self.sent.clone()).to_string(), &text)
+        Reaction::new(&Json::from(self.sent.clone()).to_string(), &self.text)
     }
 
     /// The answer if a made-up request is treated in the same way.
