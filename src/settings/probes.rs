@@ -473,7 +473,7 @@ impl Probes {
         };
         program.names = prober.names().clone();
         let survey = survey.unwrap_or_default();
-        let evidence = if may_grow && survey.needs_cluster() {
+        let evidence = if may_grow && prober.needs_cluster(survey) {
             *shape = program_bounds(
                 &Options {
                     nodes: Some(Shape::NODES),

@@ -45,13 +45,8 @@ pub struct Survey {
     pub has_sent: bool,
     /// Whether a node failed after its start, or one of its threads had an uncaught exception.
     has_crashed: bool,
-}
-
-impl Survey {
-    /// Whether the nodes try to share state through the harness, or may have crashed in the attempt.
-    pub const fn needs_cluster(self) -> bool {
-        self.has_sent || self.has_crashed
-    }
+    /// Whether that was a whole node.
+    has_died: bool,
 }
 
 impl Prober {
@@ -77,6 +72,18 @@ impl Prober {
         first
     }
 
+    /// Whether the nodes of a survey tried to share their state: they sent a message, or crashed although a lone node does not.
+    pub fn needs_cluster(&mut self, survey: Survey) -> bool {
+        if survey.has_sent || !survey.has_died {
+            return survey.has_sent || survey.has_crashed;
+        }
+        let (names, nodes) = (self.program.names.clone(), self.nodes);
+        self.set_cluster(names.clone(), 1);
+        let alone = self.survey();
+        self.set_cluster(names, nodes);
+        !alone.has_died
+    }
+
     /// Writes and reads at the nodes of a new cluster.
     pub fn survey(&mut self) -> Survey {
         let dialect = self.program.dialect.clone();
@@ -94,6 +101,7 @@ impl Prober {
             Err(_) => self.has_logged(traceback::is_start),
         };
         self.remove_files();
+        let has_died = has_crashed && found.is_err();
         let found = found.unwrap_or(Survey {
             has_sent: !self.peer_types.is_empty(),
             ..Survey::default()
@@ -101,6 +109,7 @@ impl Prober {
         Survey {
             clean: found.clean && !has_crashed,
             has_crashed,
+            has_died,
             ..found
         }
     }
@@ -163,6 +172,6 @@ fn survey<W: Workload>(
         clean: !cluster.misaddressed(),
         available: succeeded >= if W::AGREES_FIRST { 1 } else { REQUESTS },
         has_sent: has_sent(cluster),
-        has_crashed: false,
+        ..Survey::default()
     })
 }
