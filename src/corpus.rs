@@ -312,8 +312,12 @@ impl SavedCase {
             && plan.expect.is_none()
             && let Some(guarantee) = plan.setup.assumes.first()
         {
+            let mut found = format!("fails only under {guarantee}, which no profile declares");
+            if let Some(breach) = &observed.breach {
+                found = format!("{found}: {}", breach.label());
+            }
             return Ok(CaseVerdict {
-                found: format!("fails only under {guarantee}, which no profile declares"),
+                found,
                 outcome: Outcome::Unknown,
                 as_expected: false,
                 trace,
