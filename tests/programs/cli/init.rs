@@ -80,7 +80,7 @@ fn init_writes_only_declarations_and_additions() {
         [
             r#"dialects = ["lin-kv"]"#,
             "ops = 20",
-            r#"faults = ["+pause", "+crash", "-stop", "-power-loss"]"#
+            r#"faults = ["+crash", "+pause", "-stop", "-power-loss"]"#
         ]
     );
 }

@@ -23,7 +23,10 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
         let init =
             format!("init --bin 'python3 storage.py Memory starts' --time {time} --faults none");
         run_line(&folder, &init).expect(0, &["dialects = [\"lin-kv\"]", "nodes = 1", "\"cas\""]);
-        let written = read("sibcheck.toml");
+        let suggested = read("sibcheck.toml");
+        let (declared, probed) = suggested.split_once("saves that probe.").unwrap();
+        let written = declared.to_owned() + &probed.replace("\n# ", "\n");
+        fs::write(folder.join("sibcheck.toml"), &written).unwrap();
         run_line(&folder, "init --bin cat").expect(2, &["exists", "--force"]);
         assert_eq!(read("sibcheck.toml"), written);
         for (command, small_runs) in [("check", 1), ("fuzz", 0)] {

@@ -39,7 +39,7 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
         );
     }
     run_on_journal("init", "IgnoresJournal", PLAIN)
-        .expect(0, &["TODO: add \"crash\"", "TODO: add \"power-loss\""]);
+        .expect(0, &["TODO: add \"+crash\"", "TODO: add \"+power-loss\""]);
     run_on_journal(
         "fuzz --seed 1 --runs 4 --ops 30 --shrink-for 0s",
         "IgnoresJournal",

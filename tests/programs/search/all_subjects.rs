@@ -360,7 +360,7 @@ fn kept_failures_run_first_in_every_format() {
                 folder,
                 &format!("keep {selection} {finding} --name regression"),
             )
-            .expect(0, &[]);
+            .expect(3, &["no longer marked"]);
             run_line(folder, &check).expect(0, &["kept cases: 1 passed"]);
         }
     });

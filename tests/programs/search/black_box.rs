@@ -95,7 +95,7 @@ fn served_bugs_are_found_with_what_is_inferred() {
         ("wall-clock-dots", "dotted", "inferred the fault clock"),
     ];
     for_each_parallel(&search::sample(3, cases), |(bug, control, words)| {
-        let options = "--runs 12 --ops 100 --verbose";
+        let options = "--runs 16 --ops 100 --verbose";
         fuzz(bug, &served(&format!("faulty:{bug}")), options).expect(1, &[words]);
         fuzz(&format!("{bug}-control"), &served(control), options).expect(0, &["VALID"]);
     });

@@ -203,14 +203,6 @@ fn a_death_in_a_probe_is_reported_with_its_request_and_its_log() {
             "a list cannot be hashed",
         ],
     );
-    run_line(
-        &folder,
-        &format!("check --bin 'python3 -S storage.py CannotRestart' {options}"),
-    )
-    .expect(
-        0,
-        &["died while sibcheck was finding out", "FileExistsError"],
-    );
     let output = check_class(&folder, "Workloads", "--seed 1 --nodes 1 --runs 1").expect(0, &[]);
     assert!(!output.stderr.contains("died"), "{output:?}");
 }

@@ -64,7 +64,7 @@ fn a_race_that_needs_preemption_is_found_and_replays() {
     ) {
         return;
     }
-    let options = "--dialect echo --time virtual --nodes 1 --faults none --leave-out all --runs 8 --ops 5 --seed 1";
+    let options = "--dialect echo --time virtual --nodes 1 --clients 1 --faults none --leave-out all --runs 8 --ops 5 --seed 1";
     for how in search::sample(2, ["wake", "spawn"]) {
         run_line(
             &folder,

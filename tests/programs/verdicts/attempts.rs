@@ -27,7 +27,7 @@ fn a_failed_attempt_to_replicate_gets_three_nodes() {
         ("thread-throws", 1),
         ("misaddresses", 1),
         ("omits-address", 1),
-        ("thread-exits", 4),
+        ("thread-exits", 1),
     ];
     for_each_parallel(&habits, |(habit, code)| {
         check(habit).expect(*code, &["3 nodes"]);

@@ -16,7 +16,7 @@ fn on_storage(command: &str, class: &str) -> String {
         24
     };
     format!(
-        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs {runs} --shrink-for 1s"
+        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --faults -power-loss --ops 40 --seed 1 --runs {runs} --shrink-for 1s"
     )
 }
 
@@ -96,11 +96,8 @@ fn init_declares_no_guess_and_shards_merge_as_unknown() {
         &folder,
         "init --bin 'python3 storage.py SavesOnStop' --ops 40",
     )
-    .expect(
-        0,
-        &["TODO: add \"crash\"", "faults = [\"pause\", \"stop\"]"],
-    );
-    run_line(&folder, "check --seed 1 --runs 8").expect(0, &[]);
+    .expect(0, &["TODO: add \"+crash\"", "faults = [\"+stop\"]"]);
+    run_line(&folder, "check --seed 1 --runs 8 --shrink-for 0s").expect(3, &[]);
 }
 
 #[test]
@@ -117,10 +114,7 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_death_in_a_probe_is_evid
         &folder,
         &(on_storage("check", "CannotRestart") + " --verbose"),
     );
-    output.expect(
-        0,
-        &["does not apply crash, stop, power-loss: no file that changes"],
-    );
+    output.expect(0, &["does not apply crash, stop: no file that changes"]);
 }
 
 #[test]

@@ -62,7 +62,7 @@ fn a_conditional_finding_fails_a_rust_test_and_names_both_calls() {
     let demanded = check.clone().with_fault(FaultName::PowerLoss);
     for (check, kind) in [
         (demanded.clone(), ProblemKind::Violation),
-        (demanded.replay(plan), ProblemKind::Violation),
+        (demanded.clone().replay(plan), ProblemKind::Violation),
         (check.clone().replay(plan), ProblemKind::Inconclusive),
     ] {
         let problem = run(&check, "NeverSyncs").unwrap_err();
@@ -71,6 +71,6 @@ fn a_conditional_finding_fails_a_rust_test_and_names_both_calls() {
 
     let kept = empty_folder("rust-conditional-kept");
     fs::write(kept.join("lost.json"), plan).unwrap();
-    let problem = run(&check.kept(kept), "NeverSyncs").unwrap_err();
+    let problem = run(&demanded.kept(kept), "NeverSyncs").unwrap_err();
     assert!(problem.to_string().contains("this is "), "{problem}");
 }

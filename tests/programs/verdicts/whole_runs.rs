@@ -42,7 +42,7 @@ fn the_step_of_recovery_is_checked_like_the_rest_of_its_run() {
     let folder = empty_folder("whole-runs-recovery");
     let flags = format!("{PLAIN} {RESTARTS} --log-never Traceback");
     for (class, code, text) in [
-        ("DropsLastWrite", 1, "VIOLATED"),
+        ("DropsLastWrite", 1, "Stale read"),
         ("DiesAtLastWrite", 4, "the lease has expired"),
         ("LogsAtLastWrite", 1, "Forbidden log line"),
     ] {
@@ -82,7 +82,7 @@ fn a_run_that_serves_nothing_is_a_conditional_finding_if_others_serve() {
         let flags = format!("{flags} --jobs {jobs}");
         let texts = ["No service", "--recovers=false"];
         let report = check(&folder, "MayNeverStart", &flags, 3, &texts);
-        replay(&folder, &report, "MayNeverStart", 3, "No service");
+        replay(&folder, &report, "MayNeverStart", 3, "no service");
         let plan = report
             .split_whitespace()
             .find(|word| word.ends_with("plan.json"));
@@ -117,7 +117,7 @@ fn a_lone_node_has_to_respond_to_the_requests_that_it_supports() {
     let folder = empty_folder("whole-runs-responses");
     let flags = format!("{PLAIN} --runs 2");
     let report = check(&folder, "SkipsSomeWrites", &flags, 3, &["No response"]);
-    replay(&folder, &report, "SkipsSomeWrites", 3, "No response");
+    replay(&folder, &report, "SkipsSomeWrites", 3, "no response");
     let demanded = format!("{flags} --recovers");
     check(&folder, "SkipsSomeWrites", &demanded, 4, &["a write"]);
     let declined = format!("{flags} --recovers=false");

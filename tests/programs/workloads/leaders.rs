@@ -194,7 +194,7 @@ fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
     if !have("python3") {
         return;
     }
-    let output = check_node("durable_store", &["--runs", "1", "--ops", "6"])
+    let output = check_node("durable_store", &["--runs", "1", "--ops", "8"])
         .expect(0, &["not tested crash"]);
     let (_, command) = output.stdout.split_once("for details: ").unwrap();
     assert!(!command.contains("--faults"), "{output:?}");

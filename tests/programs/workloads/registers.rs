@@ -404,7 +404,11 @@ fn quirks_of_languages_are_no_errors() {
     }
     for (flag, exit, words) in [
         ("--floats", 0, &["VALID"][..]),
-        ("--identity", 0, &["VALID", "compare-and-set: error 22"]),
+        (
+            "--identity",
+            0,
+            &["VALID", "compare-and-set found another value"],
+        ),
         ("--dumb", 3, &["no read was answered", "refused every read"]),
     ] {
         let folder = empty_folder(&format!("registers-habits{flag}"));
