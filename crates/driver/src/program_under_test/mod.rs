@@ -399,10 +399,10 @@ impl ProgramUnderTest {
         let client_names = recorded.history.clients.clone();
         let node_names = recorded.history.nodes.clone();
         let mut run = check_run::<W>(plan, recorded)?;
-        if purpose == Purpose::Search {
-            stats
-                .crash_sites
-                .add_run(plan, &run, &nodes.file_operations, counts.cost);
+        let is_search = purpose == Purpose::Search;
+        if is_search {
+            let sites = &mut stats.crash_sites;
+            sites.add_run(plan, &run, &nodes.file_operations, counts.cost);
         }
         let (of_machine, mut breach) = match breach {
             Some(Breach::Node(failure)) if failure.is_of_machine() => {
@@ -416,7 +416,6 @@ impl ProgramUnderTest {
         let found = run.history.verdict().outcome == Outcome::Violated
             || of_machine.is_some()
             || breach.is_some();
-        let is_search = purpose == Purpose::Search;
         let logging = if is_search { self.logging } else { None };
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
         let (mut trace, logs) = if kept {
@@ -452,7 +451,7 @@ impl ProgramUnderTest {
         {
             return Err(RunError::Machine(failure.to_string()));
         }
-        if purpose == Purpose::Search && quiet_period.is_none() || self.log_checks.is_of_replay {
+        if is_search && quiet_period.is_none() || self.log_checks.is_of_replay {
             self.log_checks.add(&log_counts);
         }
         Ok(ObservedRun {

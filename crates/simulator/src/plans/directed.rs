@@ -345,9 +345,9 @@ fn add_optional_requests(acts: &mut Vec<Vec<Act>>, plan: &mut Plan, left_out: Da
         Act::from(registers::Act::Cas { from, value })
     };
     let dialect = plan.program.as_ref();
-    let has = |act| dialect.is_some_and(|dialect| dialect.lacks(act).is_none());
-    let tries_cas = has(cas(0)) && !left_out.has_cas();
-    let tries_delete = has(registers::Act::Delete.into());
+    let supports = |act| dialect.is_some_and(|dialect| dialect.lacks(act).is_none());
+    let tries_cas = supports(cas(0)) && !left_out.has_cas();
+    let tries_delete = supports(registers::Act::Delete.into());
     if !tries_cas && !tries_delete {
         return;
     }
