@@ -30,7 +30,8 @@ fn a_request_that_is_handled_badly_is_a_finding_that_can_be_declined() {
         check(classes, "--nodes 1").expect(code, &[&note]);
         check(classes, &format!("--nodes 1 {flag}")).expect(0, &[]);
     }
-    check("Cas Delete", "--nodes 1").expect(0, &["dialect lin-kv+delete"]);
+    let restarts = "does not apply crash, stop, power-loss";
+    check("Cas Delete", "--nodes 1").expect(0, &["dialect lin-kv+delete", restarts]);
 }
 
 #[test]

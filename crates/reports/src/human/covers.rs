@@ -3,6 +3,7 @@
 use std::fmt::{self, Write};
 
 use sibcheck_results::{CoverageRow, RowState, SubjectResult, grouped};
+use sibcheck_simulator::simulation::FaultName;
 
 use super::text::{count, wrapped};
 
@@ -50,7 +51,8 @@ pub(super) fn write_logs(out: &mut String, result: &SubjectResult, width: usize)
     write_line(out, "logs", &text, width)
 }
 
-/// Names the parts of its dialect that a program does not support. `--verbose` has the observations.
+/// Names the parts of its dialect that a program does not support, and the restarts that a store did not get.
+/// `--verbose` has the observations.
 pub(super) fn write_unsupported(
     out: &mut String,
     result: &SubjectResult,
@@ -61,7 +63,19 @@ pub(super) fn write_unsupported(
     };
     let kinds = program.not_taken.iter().filter(|each| !each.is_untested);
     let cas = program.unknown_request.iter().map(|_| "request cas");
-    let names: Vec<_> = cas.chain(kinds.map(|each| each.kind.name())).collect();
+    let mut names: Vec<_> = cas.chain(kinds.map(|each| each.kind.name())).collect();
+    let rows = result.covers(&[]);
+    let restarts = [FaultName::Crash, FaultName::Stop, FaultName::PowerLoss].map(FaultName::name);
+    if program.dialect.has_shared_state() {
+        let omitted = rows
+            .iter()
+            .filter(|row| row.state == RowState::DoesNotApply);
+        names.extend(
+            omitted
+                .map(|row| row.name.as_str())
+                .filter(|name| restarts.contains(name)),
+        );
+    }
     if names.is_empty() {
         return Ok(());
     }

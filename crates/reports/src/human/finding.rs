@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use crate::{phrases, timeline, writer::Canvas};
+use crate::{levels::Levels, phrases, timeline, writer::Canvas};
 use sibcheck_base::{outside::Outside, traceback};
 use sibcheck_checkers::Outcome;
 use sibcheck_results::{Deviation, Proof, Report, SubjectResult, caveats::RANDOM_ADDRESSES};
@@ -70,6 +70,9 @@ pub(super) fn write_findings(
                 "other runs passed: claim {claim}{}",
                 dialect_of(result)
             )?;
+            for (label, levels) in Levels::of_runs(&result.tally).iter().flat_map(Levels::rows) {
+                writeln!(out, "{}", row(label, &levels, width))?;
+            }
         }
     }
     write_interruption(out, report)
