@@ -118,6 +118,20 @@ fn an_anomaly_of_an_undeclared_level_is_conditional() {
 }
 
 #[test]
+fn shrinking_moves_no_client_to_break_a_level_that_holds() {
+    if !have("python3") {
+        return;
+    }
+    let bin = format!("python3 {NODES}/txn_rw_register.py");
+    let check = "check --dialect txn-rw-register --seed 1 --runs 3 --faults none --shrink-for 5s";
+    let line: Vec<&str> = check.split(' ').chain(["--bin", &bin]).collect();
+    run_args(&empty_folder("transactions-bound-clients"), &line).expect(
+        3,
+        &["UNKNOWN (claim strong-read-uncommitted,", "holds causal"],
+    );
+}
+
+#[test]
 fn mistakes_in_a_correct_node_are_named() {
     if !have("python3") {
         return;

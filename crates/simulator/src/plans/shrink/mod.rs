@@ -34,7 +34,10 @@ use std::{
     hash::{DefaultHasher, Hasher},
 };
 
-use crate::simulation::{Nanos, Purpose, Random};
+use crate::{
+    simulation::{Nanos, Purpose, Random},
+    workloads::Dialect,
+};
 
 use self::{
     faults::FaultEdit,
@@ -42,7 +45,7 @@ use self::{
     script::{Spacing, TimedScript},
     wander::Wanderer,
 };
-use super::{NetworkKind, Plan, Time, faults::loses_too_many_disks};
+use super::{NetworkKind, Plan, PlanStep, Time, faults::loses_too_many_disks};
 
 /// The position of a step in a plan: its client, and its index among the client's steps.
 pub type StepPosition = (usize, usize);
@@ -415,7 +418,9 @@ impl Shrinker {
 
     /// Proposes a plan, if it was not proposed before and a correct store can pass it.
     fn propose_if_new(&mut self, plan: Plan) -> bool {
-        let new = !loses_too_many_disks(&plan, &self.best) && self.seen.insert(digest(&plan));
+        let is_permitted = !loses_too_many_disks(&plan, &self.best)
+            && (binds_clients(&plan) || !binds_clients(&self.best));
+        let new = is_permitted && self.seen.insert(digest(&plan));
         self.candidate = new.then_some(plan);
         new
     }
@@ -430,6 +435,13 @@ impl Shrinker {
         let all = &Spacing::ALL;
         all.iter().position(is).unwrap_or(all.len())
     }
+}
+
+/// Whether it is a plan of a Maelstrom workload in which each client stays at one node. Such programs may rely on that.
+fn binds_clients(plan: &Plan) -> bool {
+    let stays = |steps: &Vec<PlanStep>| steps.windows(2).all(|two| two[0].node == two[1].node);
+    let dialect = plan.program.as_ref();
+    dialect.is_some_and(Dialect::is_maelstrom_workload) && plan.clients.iter().all(stays)
 }
 
 /// A digest of everything that shrinking changes. A collision only means that one plan is not
