@@ -352,17 +352,17 @@ fn add_optional_requests(acts: &mut Vec<Vec<Act>>, plan: &mut Plan, left_out: Da
         return;
     }
     let value = plan.add_plain_value();
-    let mut plain = vec![registers::Act::Write { value }.into()];
+    let mut further = vec![registers::Act::Write { value }.into()];
     if tries_cas {
         for (value, acts) in (0..).zip(acts.iter_mut()) {
             acts.push(cas(value));
         }
-        plain.extend([cas(plan.add_plain_value()), cas(value)]);
+        further.extend([cas(plan.add_plain_value()), cas(value)]);
     }
     if tries_delete {
-        plain.push(registers::Act::Delete.into());
+        further.push(registers::Act::Delete.into());
     }
-    acts.push(plain);
+    acts.push(further);
 }
 
 /// A short plan in which one node leaves and joins again. `None` unless the bounds have that fault.
