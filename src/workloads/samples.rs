@@ -7,7 +7,7 @@ pub struct Sample {
     pub dialect: &'static str,
     /// Its file's name, without the ending.
     pub name: &'static str,
-    /// The case, as [`ConformanceCase::parse`](sibcheck_simulator::protocol::Case::parse) reads it.
+    /// The case, as [`ConformanceCase::parse`](sibcheck_simulator::protocol::ConformanceCase::parse) reads it.
     pub text: &'static str,
 }
 

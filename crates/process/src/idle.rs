@@ -61,7 +61,7 @@ const STABLE_PERIOD: Duration = Duration::from_millis(25);
 /// Whether idleness can be detected on this system: this needs a `/proc` with thread states and `schedstat`.
 ///
 /// Without it [`Process::deliver`](super::Process::deliver) returns
-/// [`NotIdleReason::Unobservable`](super::Unsettled::Unobservable), and programs have to be checked in real time.
+/// [`NotIdleReason::Unobservable`](super::NotIdleReason::Unobservable), and programs have to be checked in real time.
 pub fn supported() -> bool {
     static SUPPORTED: OnceLock<bool> = OnceLock::new();
     *SUPPORTED.get_or_init(threads::schedstat_is_available)

@@ -136,7 +136,7 @@ pub struct Tracing {
     /// Whether crash points can be set before file operations ([`Process::set_crash_point`]), which costs a ptrace-stop at each of
     /// them.
     ///
-    /// [`Process::set_crash_point`]: super::Process::doom
+    /// [`Process::set_crash_point`]: super::Process::set_crash_point
     pub file_operations: bool,
     /// Whether its machine can lose power ([`Process::lose_power`]), which costs a copy of each file
     /// that is synced, and of its whole folder at the start.

@@ -7,7 +7,7 @@
 //! - what clients remember and record, and what they request next ([`Clients`]), and what they learn of replicas
 //!   ([`ReplicaObserver`]);
 //! - how requests are encoded and responses decoded ([`Schema`], [`Codec`]): its dialects;
-//! - the smoke tests that every store runs first ([`Workload::demands`]), and the claims that it can be
+//! - the smoke tests that every store runs first ([`Workload::demand_scripts`]), and the claims that it can be
 //!   checked against;
 //! - the object of its histories, which determines the checker.
 //!
@@ -159,7 +159,7 @@ pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
     /// Names the location of the error, and what is expected there.
     fn validate(&self) -> Result<(), DialectError>;
 
-    /// Returns the claim that the smoke tests ([`Workload::demands`]) are checked against on this many nodes: the
+    /// Returns the claim that the smoke tests ([`Workload::demand_scripts`]) are checked against on this many nodes: the
     /// default claim, if it is decidable.
     fn demanded(&self, nodes: u32) -> Claim;
 

@@ -65,7 +65,7 @@ pub struct ExpectedViolations {
 impl ExpectedViolations {
     /// Computes the result of every invariant.
     ///
-    /// The history has to be consistent (see [`HistoryError`](sibcheck_checkers::HistoryFault)). It
+    /// The history has to be consistent (see [`HistoryError`](sibcheck_checkers::HistoryError)). It
     /// must also have no operations that precede themselves within one instant, through answers at
     /// equal times.
     ///
