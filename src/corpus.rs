@@ -2,7 +2,7 @@
 //!
 //! The kind of a file follows from its place and name. Inputs of a fuzz target are in a folder with the
 //! target's name, inside `fuzz`, `fuzz/artifacts` or `fuzz/corpus`, where cargo-fuzz puts them. Plans end in
-//! `.json`, histories in `.jsonl`, conformance cases in `.txt`. Files named `README.md` and hidden ones are
+//! `.json`, scenarios in `.scenario`, histories in `.jsonl`, conformance cases in `.txt`. Files named `README.md` and hidden ones are
 //! ignored. A file that is given by itself may also be a history of any form and name that `verify` reads.
 
 use std::{
@@ -30,11 +30,15 @@ use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
 use sibcheck_node::{Server, serve};
-use sibcheck_results::cases::{CaseFile, CaseKind, CaseVerdict};
+use sibcheck_results::{
+    SCENARIO_FILE,
+    cases::{CaseFile, CaseKind, CaseVerdict},
+};
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{InvariantName, Plan, PlanError},
     protocol::ConformanceCase,
+    scenario,
 };
 
 use crate::{fuzzing::TARGETS, history_file::HistoryFile};
@@ -64,7 +68,8 @@ pub(crate) const ADAPTER_FILE: &str = "adapter.txt";
 pub(crate) const TIMELINE_FILE: &str = "timeline.txt";
 pub(crate) const TRAFFIC_FILE: &str = "traffic.pcap";
 /// Files in the corpus that are not cases.
-const NOT_CASES: [&str; 12] = [
+const NOT_CASES: [&str; 13] = [
+    SCENARIO_FILE,
     ADAPTER_FILE,
     TIMELINE_FILE,
     TRAFFIC_FILE,
@@ -145,7 +150,7 @@ pub fn find(path: &Path) -> Result<Vec<SavedCase>, CorpusError> {
         let kind = kind(path).or_else(|| is_history(path).then_some(CaseKind::History));
         let kind = kind.ok_or_else(|| CorpusError::Malformed {
             path: path.to_owned(),
-            what: "unknown file type: plans end in .json, histories in .jsonl, \
+            what: "unknown file type: plans end in .json, scenarios in .scenario, histories in .jsonl, \
                    conformance cases in .txt, and inputs of a fuzz target are in fuzz/TARGET/ or \
                    fuzz/artifacts/TARGET/"
                 .to_owned(),
@@ -208,6 +213,7 @@ fn kind(path: &Path) -> Option<CaseKind> {
     };
     match Path::new(name).extension()?.to_str()? {
         "json" => Some(CaseKind::Plan),
+        scenario::EXTENSION => Some(CaseKind::Scenario),
         "jsonl" => Some(CaseKind::History),
         "txt" => Some(CaseKind::Conformance),
         _ => None,
@@ -259,7 +265,11 @@ impl SavedCase {
                 if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
                     return self.check_history();
                 }
-                self.check_plan(&text, runner)
+                let plan = Plan::read(&text).map_err(|error| self.malformed(&error))?;
+                self.check_plan(plan, runner)
+            }
+            CaseKind::Scenario => {
+                Err(self.malformed(&"a scenario needs a subject: run it with sibcheck replay"))
             }
             CaseKind::History => self.check_history(),
             CaseKind::Conformance => {
@@ -297,12 +307,12 @@ impl SavedCase {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
-    fn check_plan(
+    /// Checks the plan of the file.
+    pub(crate) fn check_plan(
         &self,
-        text: &str,
+        mut plan: Plan,
         runner: &mut PlanRunner<'_>,
     ) -> Result<CaseVerdict, CorpusError> {
-        let mut plan = Plan::read(text).map_err(|error| self.malformed(&error))?;
         let observed = self.run(&mut plan, runner)?;
         runner.run = Some((plan.clone(), observed.clone()));
         let is_violation = observed.is_violation();

@@ -17,7 +17,7 @@ use std::{
 };
 
 use sibcheck::{fuzzing::TARGETS, workloads::Dialect};
-use sibcheck_demo::COMMANDS;
+use sibcheck_demo::DYNAMO_COMMANDS;
 use sibcheck_reports::FORMATS;
 use sibcheck_simulator::simulation::FaultName;
 use sibcheck_stores::Store;
@@ -252,6 +252,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
             "plans",
             "nodes",
             "runner",
+            "scenario",
         ],
     ),
     (
@@ -597,12 +598,10 @@ fn what_has_a_name_is_documented() {
     let store_page = ["stores/overview", "stores/demo", "development/planted-bugs"]
         .map(|page| read(&format!("docs/{page}.md")))
         .concat();
-    for command in COMMANDS {
-        let begin = format!("`{}", command.name);
+    for command in DYNAMO_COMMANDS {
         assert!(
-            store_page.contains(&begin),
-            "{} is not described",
-            command.form
+            store_page.contains(&format!("`{command}")),
+            "{command} is not described"
         );
     }
     for store in Store::all() {

@@ -56,11 +56,16 @@ pub enum FaultName {
     Corruption,
     /// A node is asked for one of the actions that it offers.
     Actions,
+    /// Nodes begin as an old version of their program, shut down cleanly, and restart as the new one.
+    Upgrade,
 }
 
 impl FaultName {
     /// Every kind, in the order of reports.
     pub const ALL: [Self; Self::VARIANTS.len()] = variants();
+
+    /// The kinds of restart, from the mildest to the harshest. A store that promises to survive one promises the milder ones, too.
+    pub const RESTARTS: [Self; 3] = [Self::Stop, Self::Crash, Self::PowerLoss];
 
     /// The name on the command line.
     pub fn name(self) -> &'static str {
@@ -79,6 +84,7 @@ impl FaultName {
                 | Self::DiskLoss
                 | Self::OldDisk
                 | Self::ServiceLoss
+                | Self::Upgrade
         ) || self.is_internal()
     }
 
@@ -115,7 +121,7 @@ impl FaultName {
     /// True when only programs can have this fault: a store in this process loses its unsynced data in every
     /// crash anyway, and asks no services.
     pub const fn is_of_programs(self) -> bool {
-        matches!(self, Self::PowerLoss | Self::ServiceLoss) || self.is_internal()
+        matches!(self, Self::PowerLoss | Self::ServiceLoss | Self::Upgrade) || self.is_internal()
     }
 
     /// For a fault that needs virtual time: what can happen there, in words.

@@ -1,6 +1,6 @@
 //! Kept cases: failures that the user has made regression tests.
 //!
-//! A case is a file `NAME.json`. If `NAME.known` lies beside it, it is expected to fail, in the way that this file names.
+//! A case is a file `NAME.json` or `NAME.scenario`. If `NAME.known` lies beside it, it is expected to fail, in the way that this file names.
 //! `NAME.original.json` is the same case before shrinking.
 
 use std::{
@@ -63,7 +63,11 @@ impl KeptCase {
         for path in entries.iter().map(fs::DirEntry::path) {
             if path.is_dir() {
                 cases.extend(Self::all_in(&path)?);
-            } else if path.extension() == Some("json".as_ref()) && !Self::is_original(&path) {
+            } else if path
+                .extension()
+                .is_some_and(|end| end == "json" || end == "scenario")
+                && !Self::is_original(&path)
+            {
                 cases.push(Self::at(path)?);
             }
         }

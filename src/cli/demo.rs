@@ -9,8 +9,8 @@ use clap::builder::PossibleValuesParser;
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::Outcome;
 use sibcheck_demo::{
-    COMMANDS, CommandOutput, DemoSession, MAX_NODES, Play, Playable, SteppedCluster, Usage, Wrong,
-    play_script, raft,
+    CommandOutput, DYNAMO_COMMANDS, DemoSession, MAX_NODES, Play, Playable, RAFT_COMMANDS,
+    SteppedCluster, Wrong, play_script, raft,
     transactions::{self, Console, SCENES},
 };
 use sibcheck_reports::words::wrapped;
@@ -29,18 +29,14 @@ fn console_commands() -> Vec<&'static str> {
 }
 
 fn after_help() -> String {
-    let names = |commands: &[Usage]| {
-        let names: Vec<&str> = commands.iter().map(|usage| usage.name).collect();
-        names.join(", ")
-    };
     let about = format!(
         "The demo runs the reference store in the simulator. Time is virtual, \
          so the same commands always give the same results.\n\n\
-         --interactive takes {} and help. With --store raft it takes {} and help, \
+         --interactive takes {}. With --store raft it takes {}, \
          and after the command transactions {}. If \
          standard input is not a terminal, commands are read from it, and an invalid one makes the exit code 2.",
-        names(&COMMANDS),
-        names(&raft::COMMANDS),
+        DYNAMO_COMMANDS.join(", "),
+        RAFT_COMMANDS.join(", "),
         console_commands().join(", ")
     );
     format!("{about}\n\n{EXAMPLES}")

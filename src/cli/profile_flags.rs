@@ -149,6 +149,11 @@ pub(super) struct NetworkFlags {
     #[arg(long, value_name = "PORTS")]
     pub(super) localhost_ports: Option<LocalhostPorts>,
 
+    /// The command line of an older version of the program. In some runs the nodes begin as that, and are upgraded one after
+    /// the other
+    #[arg(long, value_name = "COMMAND")]
+    upgrade_from: Option<String>,
+
     /// Declare that the cluster survives only this many nodes down at once. A node is down until it has responded to init
     /// [default: all, or as in a saved plan]
     #[arg(long, value_name = "N", hide_short_help = true, value_parser = clap::value_parser!(u32).range(1..=100))]
@@ -195,6 +200,7 @@ impl NetworkFlags {
             localhost_ports: self.localhost_ports.clone(),
             startup_timeout: self.startup_timeout,
             date: self.date,
+            upgrade_from: self.upgrade_from.clone(),
             max_down: self.max_down.and_then(NonZeroU32::new),
             log_never: self.log_never.clone(),
             log_agree: self.log_agree.clone(),

@@ -173,7 +173,7 @@ impl RunCounter {
     pub(super) fn update(&mut self, done: u64, others: u64) {
         let text = match self.total {
             Some(total) if others == 0 => format!("{done} of {total} runs"),
-            Some(total) => format!("{done} of {total} runs, plus {others} of special scenarios"),
+            Some(total) => format!("{done} of {total} runs, plus {others} directed"),
             None => count(done + others, "run"),
         };
         // A terminal cuts off the end of a long line.

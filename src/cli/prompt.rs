@@ -139,9 +139,8 @@ impl Completions {
             .collect();
         others.sort();
         others.dedup();
-        let commands = N::COMMANDS.iter().map(|usage| usage.name);
         Self {
-            commands: commands.chain(["help"]).collect(),
+            commands: N::COMMANDS.to_vec(),
             others,
         }
     }

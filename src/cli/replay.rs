@@ -14,6 +14,7 @@ use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::{KeptCase, pool};
 use sibcheck_reports::ReportContent;
 use sibcheck_results::ReplayResult;
+use sibcheck_stores::Store;
 
 use super::{
     Exit, Failure,
@@ -32,15 +33,24 @@ use crate::{
     job::RESULTS_FOLDER,
     observer::Observer,
     profile::PLANS_FOLDER,
-    replay::{CaseSource, ReplayCase, Worker, evidence::RunRecorder, to_failure},
-    settings::{FaultChanges, Options, Profile, TimeMode},
+    replay::{
+        CaseSource, ReplayCase, Worker, evidence::RunRecorder, scenario::ScenarioSubject,
+        to_failure,
+    },
+    settings::{
+        ClaimOrLevel, FaultChanges, NamedDialect, Options, Profile, TimeMode, store_bounds,
+    },
     subjects::{
         program::{SelectedProgram, has_fallen_back},
         replayer::{Replayer, ReplayersByFolder},
+        scenario::SEED,
     },
 };
 
-/// Rerun saved plans, histories, cases and fuzz inputs
+/// The heading of the flags that a plan does not need, since it has their values.
+const SCENARIOS: &str = "Scenarios";
+
+/// Run scenarios, and rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
 #[command(after_help = "\
 A case passes if it is valid, or if it gets the verdict that its file expects. A kept case also runs \
@@ -50,6 +60,7 @@ only a race, or a plan that was saved under other rules, then still gets its var
 Examples:
   sibcheck replay
   sibcheck replay corpora/
+  sibcheck replay --bin ./node missed-delete.scenario
   sibcheck replay sibcheck-results/dotted-seed-7/plan.json
   sibcheck replay --bin ./node --shrink sibcheck-results/program-seed-7/plan.json
   sibcheck replay --programs plans/programs.toml plans/
@@ -68,6 +79,26 @@ pub(super) struct Arguments {
     /// folders are relative to the file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["bin", "profile", "program_name"])]
     programs: Option<PathBuf>,
+
+    /// Run scenarios on this built-in store
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["bin", "profile", "program_name", "programs"], help_heading = SCENARIOS)]
+    store: Option<Store>,
+
+    /// The dialect of the program, or its file [default: the first detected one that has the scenario's requests]
+    #[arg(long, value_name = "NAME|FILE", conflicts_with = "store", help_heading = SCENARIOS)]
+    dialect: Option<NamedDialect>,
+
+    /// The number of nodes [default: as for check]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100), help_heading = SCENARIOS)]
+    nodes: Option<u32>,
+
+    /// The claim to check [default: as for check, but none is guessed]
+    #[arg(long, help_heading = SCENARIOS)]
+    claim: Option<ClaimOrLevel>,
+
+    /// The seed of the nodes' randomness
+    #[arg(long, default_value_t = SEED, help_heading = SCENARIOS)]
+    seed: u64,
 
     /// What the program's nodes are called [default: as in the plan]
     #[arg(long, value_name = "NAMES")]
@@ -191,13 +222,25 @@ impl Arguments {
             declined_faults: changes.declined,
             node_names: self.node_names.clone(),
             time: self.time,
+            nodes: self.nodes,
+            claim: self.claim,
             ..self.setup.options()?
         };
-        let subjects = match self.programs {
-            Some(_) => Subjects::default(),
-            None => self
-                .selection
-                .subjects(&self.library, &overrides, None, &self.paths)?,
+        let subjects = match (&self.programs, self.store) {
+            (Some(_), _) | (_, Some(_)) => Subjects::default(),
+            (None, None) => self.selection.subjects(
+                &self.library,
+                &overrides,
+                self.dialect.as_ref(),
+                &self.paths,
+            )?,
+        };
+        let scenarios = ScenarioSubject {
+            store: self
+                .store
+                .map(|store| store_bounds(&overrides, store))
+                .transpose()?,
+            seed: self.seed,
         };
         line.validate(&subjects)?;
         let Subjects {
@@ -247,6 +290,7 @@ impl Arguments {
                     .any(|folder| whole.starts_with(folder));
             Ok(CaseSource {
                 is_kept,
+                scenarios: scenarios.clone(),
                 path,
                 programs: self.replayers(own, &overrides, folder)?,
                 library: match &libraries[..] {
@@ -268,6 +312,7 @@ impl Arguments {
             programs: ReplayersByFolder::default(),
             library: Some(library),
             has_only_scripts: true,
+            scenarios: ScenarioSubject::default(),
             is_kept: true,
         }));
         Ok(sources)

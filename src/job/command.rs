@@ -86,6 +86,7 @@ fn flags_of(options: &Options) -> Flags {
         .time("steady-for", schedule.steady_for)
         .time("fault-interval", schedule.fault_interval)
         .value("writes-per-key", schedule.writes_per_key)
+        .text("upgrade-from", options.upgrade_from.as_ref())
         .value("max-down", options.max_down)
         .value("network", options.network)
         .boolean("replace-disks", options.replace_disks)

@@ -89,6 +89,7 @@ pub(super) const KEYS: &[Key] = keys! {
     "leave-out" => leave_out, parsed, |kinds| list(kinds.to_string().split(','));
     "claim" => claim, parsed, quoted;
     "replica-monotonic" => replica_monotonic, boolean, bool::to_string;
+    "upgrade-from" => upgrade_from, text, quoted;
     "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
     "replace-disks" => replace_disks, boolean, bool::to_string;
     "recovers" => recovers, boolean, bool::to_string;

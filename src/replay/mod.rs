@@ -2,6 +2,7 @@
 
 pub(crate) mod evidence;
 pub(crate) mod reliability;
+pub(crate) mod scenario;
 pub(crate) mod script;
 
 use std::{
@@ -42,6 +43,7 @@ use crate::{
     },
 };
 use evidence::RunRecorder;
+use scenario::ScenarioSubject;
 use script::ScriptRunner;
 
 /// A file or folder to replay, with the subjects of its cases.
@@ -52,6 +54,8 @@ pub(crate) struct CaseSource {
     pub(crate) library: Option<SelectedLibrary>,
     /// Whether each of its cases has to be a script.
     pub(crate) has_only_scripts: bool,
+    /// What its scenarios need besides a program.
+    pub(crate) scenarios: ScenarioSubject,
     /// Whether it is a folder of kept cases.
     pub(crate) is_kept: bool,
 }
@@ -350,7 +354,18 @@ impl<'a> Worker<'a> {
             run: None,
             log_counts: Vec::new(),
         };
-        let verdict = case.saved.check_with(&mut runner);
+        let verdict = if case.saved.kind == CaseKind::Scenario {
+            let scenario = case
+                .source
+                .scenarios
+                .read(&case.saved.path, replayer, self.observer)?;
+            let verdict = case.saved.check_plan(scenario.plan, &mut runner);
+            verdict.map(|verdict| {
+                scenario::unless_unused(verdict, runner.run.as_ref(), &scenario.fault_lines)
+            })
+        } else {
+            case.saved.check_with(&mut runner)
+        };
         let log_counts = runner.log_counts;
         self.run = runner.run;
         self.labels = match (&self.run, &verdict) {

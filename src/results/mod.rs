@@ -11,6 +11,7 @@ use sibcheck_base::{files, outside};
 use sibcheck_campaign::{ObservedRun, annotation, kept};
 
 use sibcheck_reports::{json, page, timeline};
+use sibcheck_results::SCENARIO_FILE;
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::{InvariantName, Plan};
 
@@ -127,7 +128,10 @@ fn files_of(SavedRun { plan, observed }: &SavedRun<'_>) -> io::Result<Vec<File>>
     plan.setup.idle_faults = observed.is_finding()
         && !plan.faults.is_empty()
         && !kept::has_effective_fault(&observed.run);
-    files_of_run(&plan, observed)
+    let mut files = files_of_run(&plan, observed)?;
+    let scenario = observed.run.scenario(&plan);
+    files.extend(scenario.map(|text| (SCENARIO_FILE.to_owned(), text.into_bytes())));
+    Ok(files)
 }
 
 /// The files of a plan and its run.

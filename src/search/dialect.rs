@@ -1,14 +1,18 @@
 //! The search in one dialect of a program. It goes on without each guess that a finding refutes, since such findings may hide
 //! a violation.
 
-use std::rc::Rc;
+use std::{collections::BTreeMap, path::PathBuf, rc::Rc};
 
 use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
 use sibcheck_checkers::transactions::Level;
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
 use sibcheck_results::{Condition, Setting, SubjectResult, exit::Failure};
-use sibcheck_simulator::{plans::Guarantee, workloads::Dialect};
+use sibcheck_simulator::{
+    plans::{Guarantee, Plan},
+    simulation::FaultName,
+    workloads::Dialect,
+};
 
 use super::{
     Results, SearchContext,
@@ -21,7 +25,7 @@ use crate::{
     finding::PlanFinding,
     job::Job,
     profile::list,
-    settings::{FaultChanges, NamedDialect, PlanScope, PreparedProgram, RESTARTS, Rule, Settings},
+    settings::{FaultChanges, NamedDialect, PlanScope, PreparedProgram, Rule, Settings},
     subjects::{program::SelectedProgram, replayer::Replayer},
 };
 
@@ -40,14 +44,14 @@ pub(super) struct DialectSearch<'a> {
 }
 
 impl<'a> DialectSearch<'a> {
-    /// Begins the runs from this seed, after those of these kept cases that are its own.
+    /// Begins the runs from this seed, after those of these kept cases that are its own. Scenarios come with their plans.
     pub(super) fn begin(
         context: SearchContext<'a>,
         rule: &StopRule,
         program: &'a SelectedProgram,
         (dialect, prepared): (NamedDialect, PreparedProgram),
         seed: u64,
-        cases: Vec<KeptCase>,
+        (cases, scenarios): (Vec<KeptCase>, BTreeMap<PathBuf, Plan>),
     ) -> Result<Self, Failure> {
         let PreparedProgram {
             subject,
@@ -56,7 +60,7 @@ impl<'a> DialectSearch<'a> {
             ..
         } = &prepared;
         let mut kept = kept_plans(context, program, &prepared);
-        kept.cases = cases;
+        (kept.cases, kept.scenarios) = (cases, scenarios);
         let under_test = NamedSubject {
             subject: Rc::clone(subject),
             name: subject.dialect().name().to_owned(),
@@ -169,10 +173,25 @@ impl<'a> DialectSearch<'a> {
         if has_result(&self.engine) {
             self.take_results();
         }
+        drop_harsher_restarts(&mut self.results);
         results.report.kept.append(&mut self.engine.kept);
         results.report.subjects.append(&mut self.results);
         results.repeats.extend(self.repeat);
     }
+}
+
+/// Drops the conditional findings that need a harsher restart than another one does. A store that does not survive the milder
+/// restart cannot survive these.
+fn drop_harsher_restarts(results: &mut Vec<SubjectResult>) {
+    let needed_restart = |result: &SubjectResult| {
+        let conditions = &result.basis.conditions;
+        FaultName::RESTARTS.iter().rposition(|fault| {
+            let needs = Guarantee::Survives(*fault).to_string();
+            conditions.iter().any(|condition| condition.needs == needs)
+        })
+    };
+    let mildest = results.iter().filter_map(needed_restart).min();
+    results.retain(|result| needed_restart(result) <= mildest);
 }
 
 /// How the kept plans of a dialect are run, without any case yet.
@@ -208,6 +227,7 @@ fn kept_plans<'a>(
 
     KeptPlans {
         cases: Vec::new(),
+        scenarios: BTreeMap::new(),
         subject_for: Box::new(subject_for),
         declared: (!program.has_file).then(|| declared(job, &shape)),
         dialects: prepared.details.supported_dialects.clone(),
@@ -290,7 +310,7 @@ fn condition(rule: &Rule, prepared: &PreparedProgram) -> Condition {
                     let is_guess = |fault: &_| guesses.contains(&Guarantee::Survives(*fault));
                     changes
                         .declined
-                        .extend(RESTARTS.into_iter().filter(is_guess));
+                        .extend(FaultName::RESTARTS.into_iter().filter(is_guess));
                 }
                 let all = changes
                     .or(&prepared.details.declared.fault_changes())

@@ -7,7 +7,12 @@ use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_results::{
     NO_VIRTUAL_TIME, ProgramFigures, RowState, SubjectResult, ToleratedDeviation,
 };
-use sibcheck_simulator::{facts, plans::Time, simulation::FaultName, workloads::Dialect};
+use sibcheck_simulator::{
+    facts,
+    plans::{Flags, Time},
+    simulation::FaultName,
+    workloads::Dialect,
+};
 
 use super::vocabulary::add_vocabulary;
 use crate::{
@@ -160,6 +165,20 @@ fn add_warnings(checked: &mut SubjectResult, prepared: &PreparedProgram, state: 
     checked.basis.warnings.extend(warnings);
 }
 
+/// The flags with which `replay` sets a program up as these runs did.
+fn scenario_flags(program: &SelectedProgram, prepared: &PreparedProgram) -> String {
+    let given = &program.profile.overrides;
+    let flags = Flags::default()
+        .value("network", given.network)
+        .value("localhost-ports", given.localhost_ports.as_ref())
+        .value("time", given.time)
+        .value("max-down", given.max_down)
+        .value("date", given.date.map(|start| start.date))
+        .text("env", given.only_env.as_ref())
+        .log_patterns(given.log_patterns().filter(|pattern| pattern.can_fail()));
+    format!(" --dialect {}{flags}", prepared.subject.dialect_name())
+}
+
 /// Adds what the probes and the runs have shown of a program to a result.
 pub(super) fn add_figures(
     checked: &mut SubjectResult,
@@ -221,6 +240,13 @@ pub(super) fn add_figures(
     checked.program = Some(ProgramFigures {
         command_line: subject.command_line().to_owned(),
         names_flag: details.program.names.flag(),
+        upgrade_flag: Flags::default()
+            .text(
+                "upgrade-from",
+                program.profile.overrides.upgrade_from.as_ref(),
+            )
+            .to_string(),
+        scenario_flags: scenario_flags(program, prepared),
         dialect: checked
             .shape
             .program

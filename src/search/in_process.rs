@@ -14,10 +14,10 @@ use sibcheck_simulator::{
 
 use super::{
     Results, SearchContext, SubjectSearch,
-    kept::{KeptPlans, cases_in, declared},
+    kept::{KeptPlans, cases_in, declared, read_scenarios},
     plans::{NamedSubject, Plans, has_result, take_results},
 };
-use crate::job::Job;
+use crate::{job::Job, subjects::scenario};
 
 /// A built-in store, or the nodes of a Rust test.
 pub(super) struct InProcessSearch<'a, S: Subject> {
@@ -70,6 +70,12 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             name: subject.name(),
             command_line: String::new(),
         };
+        let cases = cases_in(self.kept_folder, job)?;
+        let scenarios = read_scenarios(&cases, job, |path| {
+            let scenario =
+                scenario::read_in_process(path, shape, scenario::SEED, self.context.observer)?;
+            Ok(subject.with_setup(scenario.plan))
+        })?;
         let for_kept = self.for_kept;
         let subject_for = move |kept: &mut KeptPlan| {
             let plan = &kept.plan;
@@ -80,7 +86,8 @@ impl<'a, S: Subject + Clone + 'a> InProcessSearch<'a, S> {
             Ok(is_own.then(|| for_kept(subject.clone(), plan)))
         };
         let kept = KeptPlans {
-            cases: cases_in(self.kept_folder, job)?,
+            cases,
+            scenarios,
             subject_for: Box::new(subject_for),
             declared: Some(declared(job, shape)),
             dialects: Vec::new(),

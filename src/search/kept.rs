@@ -1,6 +1,9 @@
 //! Decides which kept cases a target runs first, and on what.
 
-use std::path::Path;
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use sibcheck_base::outside;
 use sibcheck_campaign::{
@@ -11,13 +14,16 @@ use sibcheck_checkers::history::Status;
 use sibcheck_engine::{KeptCase, Mode, Replay};
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::{
-    plans::Shape,
+    plans::{Plan, Shape},
     with_schema,
     workloads::{Dialect, Schema as _},
 };
 
 use super::SearchContext;
-use crate::{job::Job, subjects::kept::read_kept};
+use crate::{
+    job::Job,
+    subjects::{kept::read_kept, scenario::is_scenario},
+};
 
 /// The cases in a folder that the job's shard runs first. Later shards need only the known bugs, to excuse their exceptions.
 pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failure> {
@@ -36,6 +42,29 @@ pub(super) fn cases_in(folder: &Path, job: &Job) -> Result<Vec<KeptCase>, Failur
     })?;
     cases.retain(|case| job.shard.number() == 1 || case.known.is_some());
     Ok(cases)
+}
+
+/// The plans that `read` makes of the scenarios among some cases, by their paths.
+pub(super) fn read_scenarios(
+    cases: &[KeptCase],
+    job: &Job,
+    mut read: impl FnMut(&Path) -> Result<Plan, Failure>,
+) -> Result<BTreeMap<PathBuf, Plan>, Failure> {
+    let paths = cases
+        .iter()
+        .map(|case| &case.path)
+        .filter(|path| is_scenario(path));
+    paths
+        .map(|path| Ok((path.clone(), read(path).map_err(with_remedy(job))?)))
+        .collect()
+}
+
+/// Adds to the error of a kept case how to get past it.
+fn with_remedy(job: &Job) -> impl Fn(Failure) -> Failure {
+    |failure| Failure {
+        message: failure.message + "\ncorrect or remove this kept plan, or add " + no_kept(job),
+        ..failure
+    }
 }
 
 /// What a job declares of a subject with these bounds. A Rust test declares all of them.
@@ -110,6 +139,8 @@ type SubjectFor<'a, S> = Box<dyn Fn(&mut KeptPlan) -> Result<Option<S>, Failure>
 /// The kept plans of a target.
 pub(super) struct KeptPlans<'a, S> {
     pub(super) cases: Vec<KeptCase>,
+    /// The plans of the scenarios among them, by their paths.
+    pub(super) scenarios: BTreeMap<PathBuf, Plan>,
     pub(super) subject_for: SubjectFor<'a, S>,
     /// What they must not exceed. `None` if a profile says that all of them are the subject's own.
     pub(super) declared: Option<DeclaredBounds>,
@@ -126,10 +157,14 @@ impl<S: Subject> KeptPlans<'_, S> {
         case: &KeptCase,
         SearchContext { job, observer }: SearchContext<'_>,
     ) -> Result<Replay<(KeptFailure, S)>, Failure> {
-        let kept = read_kept(case).map_err(|failure| Failure {
-            message: failure.message + "\ncorrect or remove this kept plan, or add " + no_kept(job),
-            ..failure
-        })?;
+        let kept = match self.scenarios.get(&case.path) {
+            Some(plan) => Some(KeptPlan {
+                plan: plan.clone(),
+                original: None,
+                known: case.known.clone(),
+            }),
+            None => read_kept(case).map_err(with_remedy(job))?,
+        };
         let Some(mut kept) = kept else {
             return Ok(match self.declared {
                 None => Replay::Inconclusive("not run, since it is no plan".to_owned()),

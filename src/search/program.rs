@@ -11,12 +11,15 @@ use super::{
     Results, SearchContext, SubjectSearch,
     dialect::{DialectSearch, inference},
     figures::list_other_dialects,
-    kept::{cases_in, not_taken},
+    kept::{cases_in, not_taken, read_scenarios},
 };
 use crate::{
     job::unwritable,
     settings::{NamedDialect, PreparedProgram, Probes},
-    subjects::program::{self, SelectedProgram},
+    subjects::{
+        program::{self, SelectedProgram},
+        scenario,
+    },
 };
 
 /// What is left to do for a program. Only small runs and the main runs are phases with targets.
@@ -169,7 +172,7 @@ impl<'a> ProgramSearch<'a> {
                     self.program,
                     *probed,
                     seed,
-                    Vec::new(),
+                    Default::default(),
                 )?;
                 self.targets.push(Some(target));
             }
@@ -202,18 +205,25 @@ impl<'a> ProgramSearch<'a> {
         )?;
         prepared.request.runs = job.runs_or(profile.runs);
         self.begun.push(dialect.name.clone());
+        // All kept plans run before the first dialect, each in its own.
+        let cases = if at == 0 {
+            self.kept.clone()
+        } else {
+            Vec::new()
+        };
+        let scenarios = read_scenarios(&cases, job, |path| {
+            Ok(
+                program::read_scenario(&mut self.probes, profile, path, scenario::SEED, observer)?
+                    .plan,
+            )
+        })?;
         DialectSearch::begin(
             self.context,
             rule,
             self.program,
             (dialect, prepared),
             job.first_seed(at),
-            // All kept plans run before the first dialect, each in its own.
-            if at == 0 {
-                self.kept.clone()
-            } else {
-                Vec::new()
-            },
+            (cases, scenarios),
         )
     }
 

@@ -275,6 +275,7 @@ fn of_program(prepared: &PreparedProgram, bounds: &Shape) -> Options {
         date: declared.date.filter(|start| start.date != Date::default()),
         only_env: declared.only_env.clone(),
         schedule: declared.schedule,
+        upgrade_from: declared.upgrade_from.clone(),
         max_down: declared.max_down,
         network: declared.has_namespaces().then(|| declared.network()),
         replace_disks: settings.replaces_disks.then_some(true),

@@ -16,7 +16,7 @@ use super::{
     ClaimOrLevel, SettingsError,
     options::{Options, Period, TimeMode},
     refuse,
-    validation::{has_membership, validate},
+    validation::validate,
 };
 
 /// The number of groups of clients in a run of real servers, and the operations of each.
@@ -185,6 +185,7 @@ fn bounds(
         _ => Shape::usual_faults(store, nodes),
     };
     faults.extend(&options.added_faults);
+    faults.extend(options.upgrades());
     faults.retain(|fault| !fault.is_internal() && can_occur(*fault, options, &shape));
     faults.retain(|fault| !options.declined_faults.contains(fault));
     // The plans must not depend on the order in which faults are named.
@@ -211,7 +212,7 @@ pub(super) fn can_occur(fault: FaultName, options: &Options, shape: &Shape) -> b
         && (options.schedule.steady_for.is_none() || fault.is_harmless())
         && (fault != FaultName::Leave
             || shape.store.is_some()
-            || shape.program.as_ref().is_none_or(has_membership))
+            || shape.program.as_ref().is_none_or(Dialect::has_membership))
 }
 
 /// Whether a program has shared state or a lone node that must serve, and the timers that it may need for that.

@@ -2,17 +2,23 @@
 
 use std::{collections::BTreeMap, rc::Rc};
 
-use sibcheck_campaign::schedule::{SMALL_RUN, ScheduleRequest};
+use sibcheck_campaign::{
+    Planner as _, Subject as _,
+    schedule::{SMALL_RUN, ScheduleRequest},
+};
 use sibcheck_driver::{
     driver::{ProbeDeaths, Program, Support, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
-    plans::{DataKinds, Shape},
+    plans::{DataKinds, Shape, Time},
+    scenario::{Scenario, ScenarioError},
+    simulation::FaultName,
     workloads::{Dialect, WorkloadName},
 };
 
 use super::{
+    bounds::can_recover,
     facts::{Fact, Facts, Topic},
     options::{NamedDialect, Options, Period, TimeMode},
     resolved::Settings,
@@ -76,10 +82,10 @@ impl Draft {
             && has_free_values(&self.program.dialect)
     }
 
-    /// Whether it is a store with siblings that has several nodes only because a probe saw them cooperate.
+    /// Whether it is a store that has several nodes only because a probe saw them cooperate.
     pub(crate) fn has_inferred_cluster(&self) -> bool {
         let is_observed = matches!(self.topics.get(&Topic::Nodes), Some(Fact::Observed(_)));
-        is_observed && self.shape.nodes > 1 && self.shape.workload() == WorkloadName::Siblings
+        is_observed && self.shape.nodes > 1
     }
 
     /// Whether the size of its runs may vary.
@@ -111,7 +117,7 @@ impl Draft {
             WorkloadName::Siblings | WorkloadName::Collections => DataKinds::ALL,
         };
         // Siblings have a stronger claim on one node.
-        let nodes = if self.has_inferred_cluster() {
+        let nodes = if self.has_inferred_cluster() && shape.workload() == WorkloadName::Siblings {
             1
         } else {
             shape.nodes
@@ -125,6 +131,12 @@ impl Draft {
                 groups: 1,
                 left_out,
                 ..shape.clone()
+            },
+            // Upgrades need the probes of restarts.
+            declared: Options {
+                declined_faults: [&self.declared.declined_faults[..], &[FaultName::Upgrade]]
+                    .concat(),
+                ..self.declared.clone()
             },
             ..self.clone()
         };
@@ -156,6 +168,9 @@ impl Draft {
         let mut schedule = self.declared.schedule;
         schedule.network = self.declared.network();
         schedule.max_down = self.declared.max_down;
+        subject
+            .old_command_line
+            .clone_from(&self.declared.upgrade_from);
         subject.machine = self.declared.machine();
         subject.configure(schedule, logging);
         subject.localhost_ports = self.declared.localhost_ports.clone().unwrap_or_default();
@@ -163,6 +178,27 @@ impl Draft {
             subject.expect_real_time();
         }
         subject
+    }
+
+    /// Reads a scenario for the program. Its plan has all that a replay needs.
+    pub(super) fn read_scenario(
+        &self,
+        named: &NamedDialect,
+        text: &str,
+        seed: u64,
+    ) -> Result<Scenario, ScenarioError> {
+        let names: Vec<_> = (0..self.shape.nodes)
+            .map(|node| self.program.names.of(node))
+            .collect();
+        let mut scenario = Scenario::read(text, &self.shape, &names, seed)?;
+        let subject = self.subject("", named, None);
+        if self.shape.time == Time::Virtual {
+            subject.fit(&mut scenario.plan, &self.shape);
+        }
+        scenario.plan = subject.with_setup(scenario.plan);
+        scenario.plan.setup.checks_recovery =
+            self.declared.recovers == Some(true) && can_recover(&self.shape);
+        Ok(scenario)
     }
 
     /// The declared options with all capabilities.

@@ -12,10 +12,7 @@ use sibcheck_simulator::{
     workloads::Dialect,
 };
 
-use super::{
-    Fact, Options, PreparedProgram, RESTARTS, Topic,
-    validation::{has_membership, validate_fault},
-};
+use super::{Fact, Options, PreparedProgram, Topic, validation::validate_fault};
 
 /// A state, and its reason.
 type Reason = (RowState, String);
@@ -122,11 +119,17 @@ impl<'a> PlanScope<'a> {
         }
         if fault == FaultName::Leave
             && shape.store.is_none()
-            && !shape.program.as_ref().is_some_and(has_membership)
+            && !shape.program.as_ref().is_some_and(Dialect::has_membership)
         {
             return (
                 DoesNotApply,
                 "the dialect has no request to leave".to_owned(),
+            );
+        }
+        if fault == FaultName::Upgrade && self.options.upgrade_from.is_none() {
+            return (
+                DoesNotApply,
+                "there is no old program; to test it: --upgrade-from COMMAND".to_owned(),
             );
         }
         let needs_virtual = shape.time != Time::Virtual
@@ -163,7 +166,7 @@ impl<'a> PlanScope<'a> {
     /// Why a program does not get a kind of restart, if probes have decided that.
     fn why_no_restart(&self, fault: FaultName) -> Option<Reason> {
         let (prepared, _) = self.program?;
-        if !RESTARTS.contains(&fault) || self.options.listed_faults().is_some() {
+        if !FaultName::RESTARTS.contains(&fault) || self.options.listed_faults().is_some() {
             return None;
         }
         let result = |experiment| prepared.facts.experiments.get(&experiment).copied();

@@ -15,6 +15,7 @@ mod options;
 mod probes;
 mod resolved;
 mod rules;
+mod scenario;
 mod servers;
 mod validation;
 
@@ -27,7 +28,7 @@ pub(crate) use options::{
 };
 pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;
-pub(crate) use rules::{RESTARTS, Rule};
+pub(crate) use rules::Rule;
 pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
 pub(crate) use validation::has_free_values;
 

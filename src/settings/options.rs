@@ -108,6 +108,7 @@ pub(crate) struct Options {
     pub(crate) survives: Option<WantedFaults>,
     pub(crate) replace_disks: Option<bool>,
     pub(crate) recovers: Option<bool>,
+    pub(crate) upgrade_from: Option<String>,
     pub(crate) max_down: Option<NonZeroU32>,
     pub(crate) strict: Option<bool>,
     pub(crate) log_never: Option<Vec<LogPattern>>,
@@ -142,7 +143,7 @@ impl Options {
             };
         }
         merged!(
-            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down
+            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down upgrade_from
             max_txn_length claim faults replica_monotonic survives replace_disks recovers strict response_timeout_ms startup_timeout localhost_ports
             log_never log_agree log_sometimes
         )
@@ -154,6 +155,12 @@ impl Options {
             added: self.added_faults.clone(),
             declined: self.declined_faults.clone(),
         }
+    }
+
+    /// The fault `upgrade`, if they name an old program and do not decline it.
+    pub(super) fn upgrades(&self) -> Option<FaultName> {
+        let fault = FaultName::Upgrade;
+        (self.upgrade_from.is_some() && !self.declined_faults.contains(&fault)).then_some(fault)
     }
 
     /// Whether they decline a fault that replaces a disk.
@@ -353,6 +360,9 @@ impl Profile {
         }
         if flags.faults.is_some() {
             (file.survives, file.replace_disks) = (None, None);
+            if !flags.named_faults().contains(&FaultName::Upgrade) {
+                file.upgrade_from = None;
+            }
             file.added_faults.clear();
             file.declined_faults.clear();
         }

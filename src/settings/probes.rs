@@ -258,7 +258,7 @@ impl Probes {
     }
 
     /// Runs the probes that every run of a dialect needs, unless it has had them.
-    fn draft(&mut self, dialect: &Dialect) -> Result<Draft, SettingsError> {
+    pub(super) fn draft(&mut self, dialect: &Dialect) -> Result<Draft, SettingsError> {
         if let Some(known) = self
             .drafts
             .iter()

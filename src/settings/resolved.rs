@@ -16,7 +16,7 @@ use super::{
     SettingsError,
     bounds::{can_recover, program_bounds},
     facts::Facts,
-    rules::{RESTARTS, Rule, RuleInput},
+    rules::{Rule, RuleInput},
 };
 
 /// All that decides the plans of a campaign, apart from its seed and the subject's schedule.
@@ -69,6 +69,7 @@ impl Settings {
             }
         }
         faults.extend(&options.added_faults);
+        faults.extend(options.upgrades());
         faults.extend(options.wanted_internal_faults());
         faults.order();
         faults.dedup();
@@ -146,7 +147,7 @@ impl Settings {
     pub(crate) fn without(&self, refuted: &[Guarantee]) -> Self {
         let mut narrowed = self.clone();
         // A store that does not survive a restart survives no harsher one.
-        let restarts = RESTARTS.map(Guarantee::Survives);
+        let restarts = FaultName::RESTARTS.map(Guarantee::Survives);
         let implied: Vec<_> = restarts
             .iter()
             .skip_while(|restart| !refuted.contains(restart))

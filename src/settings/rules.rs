@@ -38,9 +38,6 @@ pub(crate) struct Rule {
     applies: fn(&mut RuleInput<'_>) -> bool,
 }
 
-/// The kinds of restart, from the mildest to the harshest. A store that promises to survive one promises the milder ones, too.
-pub(crate) const RESTARTS: [FaultName; 3] = [Stop, Crash, PowerLoss];
-
 /// How a program that persists its state gets one kind of restart.
 struct Restart {
     /// The experiment that shows whether the program survives it.

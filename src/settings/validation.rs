@@ -14,11 +14,6 @@ use sibcheck_stores::Store;
 
 use super::{ClaimOrLevel, SettingsError, options::Options, refuse};
 
-/// Whether a dialect can tell a node to leave its cluster.
-pub(super) fn has_membership(dialect: &Dialect) -> bool {
-    with_schema!(dialect.schema(), W, schema => schema.members().is_some())
-}
-
 /// Whether unusual keys and values are sent in a dialect.
 pub(crate) fn has_free_values(dialect: &Dialect) -> bool {
     with_schema!(dialect.schema(), W, schema => schema.sends_anything())
@@ -92,6 +87,10 @@ pub(super) fn validate_fault(
         !options.supports(fault),
         "--network namespaces needs --time virtual for the fault {name}; real time supports only partition, pause, stop, crash, \
          disk-loss, old-disk, leave and client-loss"
+    );
+    refuse!(
+        fault == FaultName::Upgrade && shape.store.is_none() && options.upgrade_from.is_none(),
+        "--faults upgrade needs the old program; give --upgrade-from COMMAND"
     );
     let Some(store) = shape.store else {
         return Ok(());
@@ -204,7 +203,7 @@ fn validate_dialect(
     let object = dialect.workload().object();
     let claim = shape.claim;
     refuse!(
-        options.named_faults().contains(&FaultName::Leave) && !has_membership(dialect),
+        options.named_faults().contains(&FaultName::Leave) && !dialect.has_membership(),
         "--faults leave: the dialect {name} does not say how a node is told to leave; describe it under [members] in a file \
          (docs/reference/dialect-files.md), or drop it"
     );

@@ -8,6 +8,7 @@ pub(crate) mod library;
 pub(crate) mod program;
 #[cfg(feature = "programs")]
 pub(crate) mod replayer;
+pub(crate) mod scenario;
 
 use std::path::PathBuf;
 

@@ -13,10 +13,12 @@ use sibcheck_results::exit::{Exit, Failure};
 use sibcheck_simulator::{
     plans::{Shape, Time},
     runner::Shortfall,
+    scenario::Scenario,
     simulation::FaultName,
     workloads::Dialect,
 };
 
+use super::scenario;
 use crate::{
     job::Selector,
     observer::Observer,
@@ -32,6 +34,9 @@ const DETECTING: &str = "detecting the dialects";
 
 /// The flag that gives a command line.
 const FLAG: &str = "--bin";
+
+/// The same for the program from which it is upgraded.
+const OLD_FLAG: &str = "--upgrade-from";
 
 /// A program with all that is declared about it.
 #[derive(Debug)]
@@ -70,8 +75,8 @@ fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Fail
         && !base.join(first).exists()
     {
         let command = shell_words::quote(&format!("env {command_line}")).into_owned();
-        let remedy = if key == FLAG {
-            format!("write --bin {command}")
+        let remedy = if key.starts_with("--") {
+            format!("write {key} {command}")
         } else {
             format!("move it to env = {{ {name} = \"…\" }}")
         };
@@ -82,11 +87,11 @@ fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Fail
     Ok(words)
 }
 
-/// Prepares the words of a command line for nodes, which run in their own folders. Returns what they get there.
+/// Prepares the words of a command line for nodes, which run in their own folders. Returns the folders that they get there.
 ///
 /// The paths of existing files become absolute. The bare name of a folder stays, and nodes get a copy of that folder: the
 /// word may be no path at all, as in `python3 -m store`, or name the user's data, as in `--data-dir data`.
-fn resolve_paths(words: &mut [String], base: &Path) -> WorkingFiles {
+fn resolve_paths(words: &mut [String], base: &Path) -> Vec<PathBuf> {
     let mut folders = Vec::new();
     for (index, word) in words.iter_mut().enumerate() {
         let Ok(path) = std::path::absolute(base.join(&word)) else {
@@ -105,7 +110,7 @@ fn resolve_paths(words: &mut [String], base: &Path) -> WorkingFiles {
             *word = path.to_string_lossy().into_owned();
         }
     }
-    WorkingFiles::new(folders, package_of(words))
+    folders
 }
 
 /// The folder of the nearest `package.json`, if a command line has a tool that runs its scripts there. The folders of nodes
@@ -132,22 +137,57 @@ pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failu
         || FLAG.to_owned(),
         |file| format!("{}: command", outside::path(file)),
     );
-    let mut argv = words(&command_line, &base, &key)?;
+    let (argv, mut folders) = command(profile, &command_line, &base, &key)?;
+    let project = package_of(&argv);
     let mut program = Program {
         guard: std::env::current_exe().ok(),
-        files: resolve_paths(&mut argv, &base).into(),
         ..Program::new(argv, Dialect::Vc, folder.to_owned())
     };
-    if let (Err(failure), false) = (program.look_up(), profile.env.contains_key("PATH")) {
+    let old = match (&profile.overrides.upgrade_from, &profile.file) {
+        (None, Some(file)) => profile.shared.upgrade_from.as_ref().map(|line| {
+            (
+                line,
+                file.with_file_name(""),
+                format!("{}: upgrade-from", outside::path(file)),
+            )
+        }),
+        (line, _) => line
+            .as_ref()
+            .map(|line| (line, PathBuf::new(), OLD_FLAG.to_owned())),
+    };
+    if let Some((line, base, key)) = old {
+        let (argv, more) = command(profile, line, &base, &key)?;
+        program.old_argv = Some(argv);
+        folders.extend(
+            more.into_iter()
+                .filter(|named| !folders.contains(named))
+                .collect::<Vec<_>>(),
+        );
+    }
+    program.files = WorkingFiles::new(folders, project).into();
+    Ok(program)
+}
+
+/// The words that start a command line with a profile's variables, and the folders that they name. `key` is what gave it.
+fn command(
+    profile: &Profile,
+    line: &str,
+    base: &Path,
+    key: &str,
+) -> Result<(Vec<String>, Vec<PathBuf>), Failure> {
+    let mut argv = words(line, base, key)?;
+    let folders = resolve_paths(&mut argv, base);
+    let found = Program::new(argv.clone(), Dialect::Vc, PathBuf::new()).look_up();
+    if let (Err(failure), false) = (found, profile.env.contains_key("PATH")) {
         let is_of_shell = |word: &String| ["&&", "||", ";", "|"].contains(&word.as_str());
-        return Err(Failure::usage(match file {
-            _ if program.argv.iter().any(is_of_shell) => {
-                format!(
-                    "{key}: there is no shell; give one program with its arguments, or start it with sh -c '…'"
-                )
-            }
-            Some(_) => format!("{key}: {failure}"),
-            None => failure.to_string(),
+        return Err(Failure::usage(if argv.iter().any(is_of_shell) {
+            format!(
+                "{key}: there is no shell; give one program with its arguments, or start it with sh -c '…'"
+            )
+        } else if key == FLAG {
+            failure.to_string()
+        } else {
+            format!("{key}: {failure}")
         }));
     }
     if !profile.env.is_empty() {
@@ -155,12 +195,12 @@ pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failu
             .env
             .iter()
             .map(|(name, value)| format!("{name}={value}"));
-        program.argv.splice(
+        argv.splice(
             ..0,
             ["/usr/bin/env".to_owned()].into_iter().chain(variables),
         );
     }
-    Ok(program)
+    Ok((argv, folders))
 }
 
 /// Turns an error in a profile's settings into a failure, which names keys where the user has typed keys.
@@ -287,6 +327,34 @@ pub(crate) fn probing<T>(
         ));
     }
     result
+}
+
+/// Reads a scenario for a program, after the probes that this needs.
+pub(crate) fn read_scenario(
+    probes: &mut Probes,
+    profile: &Profile,
+    path: &Path,
+    seed: u64,
+    observer: &dyn Observer,
+) -> Result<Scenario, Failure> {
+    let _task = observer.begin_task(DETECTING);
+    let scenario = scenario::read(path, observer, |text| {
+        probes.read_scenario(text, seed).map_err(refusal(profile))
+    })?;
+    let upgrade = scenario
+        .plan
+        .faults
+        .iter()
+        .position(|fault| fault.what.name() == FaultName::Upgrade);
+    match upgrade.filter(|_| probes.program().old_argv.is_none()) {
+        Some(at) => Err(Failure::usage(format!(
+            "{}: line {}: {}",
+            outside::path(path),
+            scenario.fault_lines[at],
+            Shortfall::NoOldProgram
+        ))),
+        None => Ok(scenario),
+    }
 }
 
 /// Refuses a program that fails on its first request, of which the probes have learned nothing.

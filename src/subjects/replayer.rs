@@ -9,10 +9,14 @@ use sibcheck_base::{files, outside};
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::Claim;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_engine::SearchPolicy;
 use sibcheck_results::exit::Failure;
-use sibcheck_simulator::plans::{Guarantee, Plan, Time};
+use sibcheck_simulator::{
+    plans::{Guarantee, Plan, Time},
+    scenario::Scenario,
+};
 
-use super::program::{falls_back_to_real_time, look_up};
+use super::program::{falls_back_to_real_time, look_up, probes, read_scenario};
 use crate::{
     observer::Observer,
     settings::{ClaimOrLevel, Options, Profile},
@@ -30,6 +34,23 @@ impl Replayer {
     pub(crate) fn new(profile: Profile, folder: &Path) -> Result<Self, Failure> {
         let program = look_up(&profile, folder)?;
         Ok(Self { program, profile })
+    }
+
+    /// Reads a scenario for the program.
+    pub(crate) fn read_scenario(
+        &self,
+        path: &Path,
+        seed: u64,
+        observer: &dyn Observer,
+    ) -> Result<Scenario, Failure> {
+        let name = path.file_stem().unwrap_or_default();
+        let mut probes = probes(
+            &self.profile,
+            &self.program.folder.join("probes").join(name),
+            SearchPolicy::CHECK,
+            observer,
+        )?;
+        read_scenario(&mut probes, &self.profile, path, seed, observer)
     }
 
     /// Applies the flags and the declarations to a saved plan, and returns the program for it. Only flags override what the

@@ -10,7 +10,7 @@ use std::{
 };
 
 use sibcheck_base::outside;
-use sibcheck_demo::raft;
+use sibcheck_demo::RAFT_COMMANDS;
 
 use sibcheck_stores::Store;
 
@@ -255,9 +255,11 @@ fn nothing_from_outside_acts_in_the_demo_of_raft() {
 fn the_page_of_the_raft_store_describes_each_command() {
     let page = root().join("docs/stores/demo.md");
     let page = fs::read_to_string(page).unwrap();
-    for command in raft::COMMANDS {
-        let begin = format!("`{}", command.name);
-        assert!(page.contains(&begin), "{} is not described", command.form);
+    for command in RAFT_COMMANDS {
+        assert!(
+            page.contains(&format!("`{command}")),
+            "{command} is not described"
+        );
     }
 }
 

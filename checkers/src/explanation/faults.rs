@@ -54,6 +54,9 @@ impl<A: Object> Describer<'_, A> {
                 )
             }
             FaultKind::Stop(node) => self.went_down(fault, *node, "shut down cleanly", messages),
+            FaultKind::Upgrade(node) => {
+                self.went_down(fault, *node, "shut down for its upgrade", messages)
+            }
             FaultKind::DiskError(node) => format!(
                 "at {} {} had a disk error",
                 time(fault.began),

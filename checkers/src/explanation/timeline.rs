@@ -334,6 +334,7 @@ impl FaultInSpan<'_> {
             | Kind::DiskLoss(_)
             | Kind::OldDisk(_)
             | Kind::Stop(_)
+            | Kind::Upgrade(_)
             | Kind::Pause(_)
             | Kind::Leave(_)
             | Kind::DiskError(_)

@@ -66,6 +66,7 @@ enum FaultKindName {
     DiskError,
     Corruption,
     Action,
+    Upgrade,
 }
 
 /// An affected message: from node to node, or with a client at one end.
@@ -109,6 +110,7 @@ impl FaultLine {
             FaultKind::DiskLoss(hit) => at_node(*hit, FaultKindName::DiskLoss)?,
             FaultKind::OldDisk(hit) => at_node(*hit, FaultKindName::OldDisk)?,
             FaultKind::Stop(hit) => at_node(*hit, FaultKindName::Stop)?,
+            FaultKind::Upgrade(hit) => at_node(*hit, FaultKindName::Upgrade)?,
             FaultKind::Pause(hit) => at_node(*hit, FaultKindName::Pause)?,
             FaultKind::Leave(hit) => at_node(*hit, FaultKindName::Leave)?,
             FaultKind::DiskError(hit) => at_node(*hit, FaultKindName::DiskError)?,
@@ -162,11 +164,12 @@ impl FaultLine {
                 | FaultKindName::DiskError
                 | FaultKindName::Corruption
                 | FaultKindName::Action
+                | FaultKindName::Upgrade
         );
         let on_links = matches!(self.kind, FaultKindName::Partition);
         if on_a_node != self.node.is_some() || on_links == self.links.is_empty() {
             return Some((
-                "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption or action names its \"node\", a partition its \"links\", and no other fault has these fields",
+                "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption, action or upgrade names its \"node\", a partition its \"links\", and no other fault has these fields",
                 "name the target of the fault",
             ));
         }
@@ -225,6 +228,7 @@ impl FaultLine {
             FaultKindName::DiskLoss => FaultKind::DiskLoss(node),
             FaultKindName::OldDisk => FaultKind::OldDisk(node),
             FaultKindName::Stop => FaultKind::Stop(node),
+            FaultKindName::Upgrade => FaultKind::Upgrade(node),
             FaultKindName::Pause => FaultKind::Pause(node),
             FaultKindName::Leave => FaultKind::Leave(node),
             FaultKindName::DiskError => FaultKind::DiskError(node),

@@ -60,6 +60,8 @@ pub enum FaultKind {
     DiskError(u32),
     /// A bit in a file of this node was flipped.
     Corruption(u32),
+    /// This node shut down cleanly, and restarted as a new version of its program.
+    Upgrade(u32),
     /// This node was asked for one of its actions.
     Action(u32),
     /// The clock of this node was wrong.
@@ -109,6 +111,7 @@ impl FaultRecord {
                 | FaultKind::DiskLoss(_)
                 | FaultKind::OldDisk(_)
                 | FaultKind::Stop(_)
+                | FaultKind::Upgrade(_)
         );
         self.unsynced.map_or(ends, |records| records > 0)
     }

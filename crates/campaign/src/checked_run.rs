@@ -11,7 +11,7 @@ use sibcheck_checkers::{
     AnyCheckedHistory, CheckedHistory, Invariant, Object, Outcome, Verdict,
     checked_history::OperationSummary,
     collections,
-    history::{Action, History, OpId, Status},
+    history::{Action, History, OpId, Operation, Status},
     transactions,
     verdict::{Reason, Unknown},
 };
@@ -19,7 +19,8 @@ use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, ShrinkHints, StepPosition},
     runner::{RecordedRun, Run},
-    simulation::Nanos,
+    scenario::text_of,
+    simulation::{FaultKind, Nanos},
     workloads::{Dialect, Workload},
 };
 
@@ -72,7 +73,17 @@ pub(crate) fn check_history<A: Object>(
     history: History<A>,
     run: Run,
 ) -> Result<CheckedRun, RunError> {
-    let verdict = A::check(&history, plan.promise()).map_err(malformed_history_error)?;
+    let mut verdict = A::check(&history, plan.promise()).map_err(malformed_history_error)?;
+    let has_written =
+        |operation: &Operation<A>| operation.status == Status::Ok && operation.action.is_write();
+    // A scenario tests what it says, and need not reach the situations that a search has to.
+    if plan.is_scenario()
+        && lacks_only_operations(verdict.outcome, &verdict.unknown)
+        && history.operations.iter().any(has_written)
+    {
+        verdict.outcome = Outcome::Valid;
+        verdict.unknown.clear();
+    }
     let verdict = unknown_if_incomplete(verdict, &run);
     let history = Arc::new(history);
     let checked = Arc::new(CheckedHistory { history, verdict });
@@ -80,6 +91,17 @@ pub(crate) fn check_history<A: Object>(
         record: run,
         history: checked,
     })
+}
+
+/// Whether a verdict is unknown only because its history is too small.
+fn lacks_only_operations(outcome: Outcome, unknown: &[Unknown]) -> bool {
+    let is_of_size = |unknown: &Unknown| {
+        matches!(
+            unknown.reason,
+            Reason::NothingTested | Reason::NotExercised { .. }
+        )
+    };
+    outcome == Outcome::Unknown && unknown.iter().all(is_of_size)
 }
 
 /// Turns a valid verdict into an unknown one if the run was cut short, if the machine could not inject one of its faults, or if
@@ -145,15 +167,9 @@ impl CheckedRun {
     /// Whether a run tested an invariant and found no violation, and lacks nothing but more operations for
     /// a verdict. All requests must have succeeded: a store that refuses some may hide the bug.
     pub fn has_tested(&self, invariant: Invariant) -> bool {
-        let lacks_operations = |unknown: &Unknown| {
-            matches!(
-                unknown.reason,
-                Reason::NothingTested | Reason::NotExercised { .. }
-            )
-        };
-        self.history.verdict().outcome == Outcome::Unknown
+        let verdict = self.history.verdict();
+        lacks_only_operations(verdict.outcome, verdict.unknown)
             && self.has_exercised(invariant)
-            && self.history.verdict().unknown.iter().all(lacks_operations)
             && self
                 .operations()
                 .all(|operation| operation.status == Status::Ok)
@@ -172,6 +188,21 @@ impl CheckedRun {
             || plan
                 .violated
                 .is_some_and(|violated| self.has_tested(violated.0))
+    }
+
+    /// The lines of its plan, if that is a scenario.
+    pub fn scenario(&self, plan: &Plan) -> Option<String> {
+        text_of(plan, self.history.metadata().nodes)
+    }
+
+    /// The position of a fault of a scenario that has not happened, if any.
+    pub fn unused_fault(&self, plan: &Plan) -> Option<usize> {
+        let mut faults = plan.faults.iter().zip(&self.record.faults);
+        let unused = faults.position(|(fault, effects)| {
+            effects.began.is_none()
+                || matches!(fault.what, FaultKind::Message(_)) && effects.messages == 0
+        });
+        unused.filter(|_| plan.is_scenario())
     }
 
     /// The operations of the history, final reads included.

@@ -230,6 +230,10 @@ impl KeptPlan {
             .original
             .as_ref()
             .filter(|original| original.setup.assumes == self.plan.setup.assumes);
+        // The order of steps decides a scenario, and not their timing.
+        if self.plan.is_scenario() {
+            return variants;
+        }
         for (name, mut plan) in neighbours(&self.plan, original) {
             plan.setup.clone_from(&self.plan.setup);
             variants.push((Some(name), plan));
@@ -412,11 +416,13 @@ fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
             .filter(|name| name.is_internal())
             .all(|name| has_struck(run, name))
     };
-    let needs_faults = !plan.faults.is_empty() && !plan.setup.idle_faults;
+    let needs_faults = !plan.faults.is_empty() && !plan.is_scenario() && !plan.setup.idle_faults;
     if plan.setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
         Some("no request succeeds")
     } else if !runs.iter().any(has_internal_faults) {
         Some("its disk fault or its action no longer happens")
+    } else if runs.iter().all(|run| run.unused_fault(plan).is_some()) {
+        Some("a fault of its scenario does not happen")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a variation")
     } else if runs.iter().any(has_verdict) {

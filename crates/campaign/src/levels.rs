@@ -12,7 +12,7 @@ use super::CheckedRun;
 /// The levels above the fault-free one, in order, with their names. Each adds its fault to those below. Faults that
 /// make even correct stores unavailable come later. Some, such as lost requests of clients, are left out unless they
 /// are named.
-const LEVELS: [(FaultName, &str); 14] = [
+const LEVELS: [(FaultName, &str); 15] = [
     (FaultName::Reorder, "reordering"),
     (FaultName::Partition, "partitions"),
     (FaultName::Clock, "wrong clocks"),
@@ -27,6 +27,7 @@ const LEVELS: [(FaultName, &str); 14] = [
     (FaultName::Leave, "nodes that leave and join"),
     (FaultName::ServiceLoss, "silent services"),
     (FaultName::ClientLoss, "lost requests"),
+    (FaultName::Upgrade, "upgrades"),
 ];
 
 /// The name of the only level.

@@ -35,6 +35,11 @@ pub trait Planner {
         Vec::new()
     }
 
+    /// The types of the messages that its nodes have sent to each other so far, the most frequent first.
+    fn message_types(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The actions that its nodes have offered so far, each with the position of a node.
     fn offered_actions(&self) -> Vec<(u32, String)> {
         Vec::new()

@@ -28,6 +28,9 @@ pub struct Tally {
     pub operations: u64,
     /// Final reads, made after each run had settled.
     pub final_reads: u64,
+    /// The short scenarios that have passed.
+    #[serde(default)]
+    pub short_scenarios: u64,
     /// The message counts of the network.
     pub traffic: Traffic,
     /// Faults by kind.
@@ -241,6 +244,7 @@ impl Tally {
         add_counts(&mut self.outcomes, &other.outcomes);
         self.operations += other.operations;
         self.final_reads += other.final_reads;
+        self.short_scenarios += other.short_scenarios;
         self.traffic.add(&other.traffic);
         for (name, count) in &other.faults {
             let sum = self.faults.entry(*name).or_default();

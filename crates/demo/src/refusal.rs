@@ -2,8 +2,7 @@
 
 use sibcheck_campaign::RunError;
 use sibcheck_checkers::display;
-use sibcheck_clocks::Actor;
-use sibcheck_simulator::{plans::PlanError, simulation::Nanos};
+use sibcheck_simulator::{plans::PlanError, scenario::StepError, simulation::Nanos};
 use sibcheck_stores::{Key, Store};
 
 /// The longest virtual time of a demo, since each step runs everything again.
@@ -17,38 +16,14 @@ pub enum Refusal {
         "the store {0} has neither a ring nor a leader to demonstrate: give dynamo, dynamo:3-1-1, raft, or a planted bug of one"
     )]
     Store(Store),
-    /// The node is down already.
-    #[error("{0} is down already: restart {0} brings it back")]
-    Down(Actor),
-    /// The node is up.
-    #[error("{0} is up: kill {0} takes it down")]
-    Up(Actor),
-    /// The node stands still.
-    #[error("{0} is paused: resume {0} continues it")]
-    Paused(Actor),
-    /// The node does not stand still.
-    #[error("{0} is not paused: pause {0} stops it for a while")]
-    Awake(Actor),
+    /// The step makes no sense after the earlier ones.
+    #[error("{0}")]
+    Step(#[from] StepError),
     /// The client still waits for an answer.
     #[error(
         "{} still waits for an answer: let time pass with step, or ask as another client", display::key(.0.as_str())
     )]
     Waits(Key),
-    /// The node was told to leave already.
-    #[error("{0} was told to leave already: join {0} brings it back")]
-    Left(Actor),
-    /// All other nodes were told to leave already.
-    #[error("{0} is the last node: no other could take over its data")]
-    Last(Actor),
-    /// The node was not told to leave.
-    #[error("{0} was not told to leave")]
-    Member(Actor),
-    /// The node is down, so it cannot be told anything.
-    #[error("{0} is down and hears nothing: restart {0} brings it back")]
-    Deaf(Actor),
-    /// There is no partition.
-    #[error("nothing is partitioned: a node that was killed comes back by restart")]
-    Whole,
     /// The demo has reached its longest virtual time.
     #[error("a demo is limited to {} s of virtual time, since each step replays it from the start: save it, and begin again", MAX_VIRTUAL_TIME.0 / 1_000_000_000)]
     TooLong,

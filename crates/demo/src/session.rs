@@ -7,12 +7,16 @@ use std::{io, path::Path};
 
 use sibcheck_base::{files, outside};
 use sibcheck_checkers::Outcome;
-use sibcheck_simulator::{nodes::node_name, simulation::Nanos, workloads::siblings::TaggedValue};
+use sibcheck_clocks::Actor;
+use sibcheck_simulator::{
+    scenario::{Command, Grammar, Step, StepError, View},
+    simulation::Nanos,
+    workloads::siblings::TaggedValue,
+};
 use sibcheck_stores::dynamo::Dynamo;
 
 use super::{
-    cluster::{Steppable, SteppedCluster},
-    line::{NoCommand, Usage},
+    cluster::{ObjectOf, RequestResult, Steppable, SteppedCluster},
     refusal::Refusal,
     words,
 };
@@ -22,33 +26,39 @@ const FIRST_CLIENT: &str = "alice";
 
 /// A store that takes commands.
 pub trait Playable: Steppable {
-    /// A command.
-    type Command;
-
-    /// The help for every command, in the order of `help`.
-    const COMMANDS: &'static [Usage];
+    /// The names of its commands.
+    const COMMANDS: &'static [&'static str];
 
     /// The options that may stand behind a client's request.
     const OPTIONS: &'static [&'static str];
 
-    /// Parses a command for a cluster of `nodes` nodes. Returns `None` if the line has none.
-    ///
-    /// # Errors
-    ///
-    /// When the line is not a valid command.
-    fn read(line: &str, nodes: u32) -> Result<Option<Self::Command>, NoCommand>;
+    /// What the help says of all requests.
+    const REQUESTS: &'static str;
 
-    /// Runs a command, and returns its answer, wrapped to `width` columns.
-    ///
-    /// # Errors
-    ///
-    /// When it cannot be done. Then nothing has changed.
-    fn execute(
-        play: &mut SteppedCluster<Self>,
-        client: &mut String,
-        command: Self::Command,
+    /// The result of a request in words, wrapped to `width` columns.
+    fn describe(
+        play: &SteppedCluster<Self>,
+        result: &RequestResult<ObjectOf<Self>>,
         width: usize,
-    ) -> Result<CommandOutput, Wrong>;
+    ) -> String;
+
+    /// The same for a view of the cluster, if it is among its commands.
+    fn show(play: &SteppedCluster<Self>, view: &View, width: usize) -> String;
+
+    /// The same for an operation for whose answer nobody has waited, if it has ended.
+    fn describe_late(_play: &SteppedCluster<Self>, _operation: usize, _width: usize) -> String {
+        String::new()
+    }
+
+    /// What its console can parse, for nodes of these names.
+    fn grammar(nodes: &[Actor]) -> Grammar<'_> {
+        Grammar {
+            nodes,
+            commands: Some(Self::COMMANDS),
+            options: Self::OPTIONS,
+            has_keys: true,
+        }
+    }
 }
 
 /// A cluster and its current client.
@@ -92,7 +102,7 @@ impl From<String> for CommandOutput {
 pub enum Wrong {
     /// The line is not a valid command.
     #[error("{0}")]
-    NoCommand(#[from] NoCommand),
+    NoCommand(#[from] StepError),
     /// The command cannot be done now.
     #[error("{0}")]
     Refused(#[from] Refusal),
@@ -131,53 +141,58 @@ impl<N: Playable> DemoSession<N> {
     ///
     /// When the line is not a valid command, or it cannot be done. Then nothing has changed.
     pub fn answer(&mut self, line: &str, width: usize) -> Result<CommandOutput, Wrong> {
-        let Some(command) = N::read(line, self.play.nodes())? else {
+        let Some(command) = N::grammar(&self.play.node_names()).read(line)? else {
             return Ok(CommandOutput::default());
         };
-        let before = self.play.mechanisms();
-        let mut answer = N::execute(&mut self.play, &mut self.client, command, width)?;
+        let (before, open) = (self.play.mechanisms(), self.play.open());
+        let mut answer = match command {
+            Command::Step(step) => self.take(step, width)?.into(),
+            Command::Show(view) => N::show(&self.play, &view, width).into(),
+            Command::Judge => check(&self.play, width)?,
+            Command::Save(file) => save(&self.play, &file)?.into(),
+            Command::Help => words::help(N::grammar(&[]).usages(), N::REQUESTS, width).into(),
+            Command::Quit => CommandOutput::end(),
+        };
+        for operation in open {
+            answer.text += &N::describe_late(&self.play, operation, width);
+        }
         answer.text += &words::meanwhile(&before, &self.play.mechanisms(), width);
         Ok(answer)
     }
-}
 
-/// Does something to a node, and says in a sentence what became of it.
-pub(super) fn change<N: Steppable>(
-    play: &mut SteppedCluster<N>,
-    node: u32,
-    how: fn(&mut SteppedCluster<N>, u32) -> Result<(), Refusal>,
-    state: &str,
-) -> Result<String, Refusal> {
-    how(play, node)?;
-    Ok(format!("{} {state}", node_name(node)))
-}
-
-/// Splits the cluster, and says so.
-pub(super) fn partition<N: Steppable>(
-    play: &mut SteppedCluster<N>,
-    groups: Vec<Vec<u32>>,
-) -> Result<String, Refusal> {
-    play.partition(groups)?;
-    Ok(words::apart(play.groups()))
-}
-
-/// Ends the partition, and says so.
-pub(super) fn heal<N: Steppable>(play: &mut SteppedCluster<N>) -> Result<&'static str, Refusal> {
-    play.heal()?;
-    Ok("all nodes reach each other")
-}
-
-/// Lets time pass, and says what time it is.
-pub(super) fn step<N: Steppable>(play: &mut SteppedCluster<N>, ms: u64) -> Result<String, Refusal> {
-    play.pass(Nanos::from_millis(ms))?;
-    Ok(format!("{ms} ms have passed; it is {} now", play.now()))
+    /// Takes a step, and says what came of it.
+    fn take(&mut self, step: Step, width: usize) -> Result<String, Refusal> {
+        let play = &mut self.play;
+        Ok(match step {
+            Step::Request(request) => {
+                let result = play.request(&self.client, &request)?;
+                N::describe(play, &result, width)
+            }
+            Step::As(name) => {
+                self.client = name;
+                String::new()
+            }
+            Step::Wait(ms) => {
+                play.pass(Nanos::from_millis(ms))?;
+                words::line(
+                    &format!("{ms} ms have passed; it is {} now", play.now()),
+                    width,
+                )
+            }
+            Step::Change(change) => {
+                play.change(&change)?;
+                let sentences = words::of_change(&change);
+                sentences
+                    .iter()
+                    .map(|sentence| words::line(sentence, width))
+                    .collect()
+            }
+        })
+    }
 }
 
 /// Checks everything so far.
-pub(super) fn check<N: Steppable>(
-    play: &SteppedCluster<N>,
-    width: usize,
-) -> Result<CommandOutput, Refusal> {
+fn check<N: Steppable>(play: &SteppedCluster<N>, width: usize) -> Result<CommandOutput, Refusal> {
     let run = play.check()?;
     let outcome = run.history.verdict().outcome;
     let report = sibcheck_reports::verdict(&*run.history, width - 2);
@@ -201,7 +216,7 @@ pub(super) fn check<N: Steppable>(
 
 /// Saves what was played as a plan, and returns the command that runs it again. That is not wrapped, so that it can be
 /// copied.
-pub(super) fn save<N: Steppable>(play: &SteppedCluster<N>, file: &Path) -> Result<String, Wrong> {
+fn save<N: Steppable>(play: &SteppedCluster<N>, file: &Path) -> Result<String, Wrong> {
     let played = play.plan()?;
     files::write(file, |writer| played.write(writer)).map_err(|error| Wrong::File {
         file: outside::path(file).to_string(),

@@ -2,13 +2,14 @@
 
 use sibcheck_checkers::history::{Operation, Status};
 use sibcheck_reports::words::wrapped;
-use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
+use sibcheck_simulator::{
+    nodes::node_name,
+    scenario::{Change, Target, Usage},
+    simulation::{FaultKind, Nanos},
+};
 use sibcheck_stores::Key;
 
-use super::{
-    cluster::{OperationOf, Steppable, SteppedCluster},
-    line::Usage,
-};
+use super::cluster::{OperationOf, Steppable, SteppedCluster};
 
 const INDENT: &str = "  ";
 const DEEPER: &str = "      ";
@@ -41,6 +42,31 @@ pub(super) fn apart(groups: &[Vec<u32>]) -> String {
     let groups = groups.iter().map(|group| listed(group.iter().copied()));
     let groups: Vec<String> = groups.collect();
     format!("{} no longer reach each other", groups.join(" | "))
+}
+
+/// What a step has done to the nodes or the network, in sentences.
+pub(super) fn of_change(change: &Change) -> Vec<String> {
+    let of_target = |target: &Target, state: &str| match target {
+        Target::Node(node) => format!("{} {state}", node_name(*node)),
+        Target::Leader => format!("the leader {state}"),
+    };
+    let of_fault = |fault: &FaultKind| match (fault, listed(fault.nodes())) {
+        (FaultKind::Pause { .. }, node) => format!("{node} is paused"),
+        (FaultKind::Leave { .. }, node) => format!("{node} is told to leave"),
+        (FaultKind::Remove { .. }, node) => format!("the others are told to go on without {node}"),
+        (_, node) => format!("{node} is down"),
+    };
+    match change {
+        Change::Begin(faults) => faults.iter().map(of_fault).collect(),
+        Change::Partition(groups) => vec![apart(groups)],
+        Change::Restart(targets) => targets
+            .iter()
+            .map(|target| of_target(target, "is up"))
+            .collect(),
+        Change::Resume(target) => vec![of_target(target, "resumes")],
+        Change::Join(node) => vec![of_target(&Target::Node(*node), "is told to join")],
+        Change::Release | Change::Heal => vec!["all nodes reach each other".to_owned()],
+    }
 }
 
 /// The latency of a successful operation, as a prefix for its result. Empty for other operations.
@@ -86,7 +112,11 @@ pub(super) fn meanwhile(
 }
 
 /// The help text with every command, and what can be said of all requests.
-pub(super) fn help(commands: &[Usage], requests: &str, width: usize) -> String {
+pub(super) fn help(
+    commands: impl Iterator<Item = &'static Usage>,
+    requests: &str,
+    width: usize,
+) -> String {
     const NARROW: usize = 64;
     let mut text = String::new();
     for usage in commands {

@@ -9,8 +9,8 @@ use sibcheck_base::{
 use sibcheck_campaign::Tally;
 use sibcheck_engine::{KeptResult, KeptState};
 use sibcheck_results::{
-    Basis, Condition, Proof, ReplayResult, Report, Setting, SubjectResult, cases::CaseFile,
-    exit::Exit,
+    Basis, Condition, Proof, ReplayResult, Report, SCENARIO_FILE, Setting, SubjectResult,
+    cases::CaseFile, exit::Exit,
 };
 
 /// The state, the name and the result of all kept cases that passed together, and of each other one.
@@ -99,15 +99,39 @@ pub(super) fn slow_links(proof: &Proof) -> Option<String> {
 
 /// The command that runs the shrunk plan again, if it was saved.
 pub(super) fn replay_command(proof: &Proof, result: &SubjectResult) -> Option<String> {
+    command_on_file(proof, "replay", &subject_flags(proof, result), PLAN_FILE)
+}
+
+/// The command that runs the scenario of a proof, after the user has edited it.
+pub(super) fn scenario_command(proof: &Proof, result: &SubjectResult) -> Option<String> {
+    let plan = &proof.shrunk.plan;
+    let subject = match (&result.program, result.store) {
+        (Some(program), _) => subject_flags(proof, result) + &program.scenario_flags,
+        (None, store) => format!(" --store {}", store?),
+    };
+    let flags = format!(
+        "{subject} --nodes {} --claim {} --seed {}",
+        plan.nodes, plan.claim, plan.network.seed
+    );
+    command_on_file(proof, "replay", &flags, SCENARIO_FILE)
+}
+
+/// The flags that select the program of a proof, if it has one.
+fn subject_flags(proof: &Proof, result: &SubjectResult) -> String {
     let bin = result.program.as_ref().map(|program| {
         let bin = shell_words::quote(&program.command_line);
         format!(" --bin {bin}{}", program.names_flag)
     });
-    command_on_plan(
-        proof,
-        "replay",
-        &result.basis.profile.clone().or(bin).unwrap_or_default(),
-    )
+    result.basis.profile.clone().or(bin).unwrap_or_default() + upgrade_flag(proof, result)
+}
+
+/// The flag that gives the old program, if a proof needs it.
+fn upgrade_flag<'r>(proof: &Proof, result: &'r SubjectResult) -> &'r str {
+    let program = result
+        .program
+        .as_ref()
+        .filter(|_| proof.shrunk.plan.has_upgrades());
+    program.map_or("", |program| &program.upgrade_flag)
 }
 
 /// The command that keeps the shrunk plan as a regression test of a program.
@@ -117,15 +141,15 @@ pub(super) fn keep_command(proof: &Proof, result: &SubjectResult) -> Option<Stri
     }
     let program = result.program.as_ref()?;
     let bin = || format!(" --bin {}", shell_words::quote(&program.command_line));
-    command_on_plan(
-        proof,
-        "keep",
-        &result.basis.profile.clone().unwrap_or_else(bin),
-    )
+    let flags = result.basis.profile.clone().unwrap_or_else(bin) + upgrade_flag(proof, result);
+    command_on_file(proof, "keep", &flags, PLAN_FILE)
 }
 
-fn command_on_plan(proof: &Proof, command: &str, flags: &str) -> Option<String> {
-    let plan = proof.saved.as_ref().ok()?.join("plan.json");
+/// The file of a proof with its plan.
+const PLAN_FILE: &str = "plan.json";
+
+fn command_on_file(proof: &Proof, command: &str, flags: &str, file: &str) -> Option<String> {
+    let plan = proof.saved.as_ref().ok()?.join(file);
     Some(format!(
         "sibcheck {command}{flags} {}",
         shell_words::quote(&plan.to_string_lossy())
@@ -148,10 +172,14 @@ pub(super) fn crash_coverage(basis: &Basis) -> Option<String> {
 }
 
 /// A phrase that follows the number of runs, if there were others.
-pub(super) fn and_other_runs(basis: &Basis) -> String {
-    match basis.other_runs {
+pub(super) fn and_other_runs(result: &SubjectResult) -> String {
+    let scenarios = match result.tally.short_scenarios {
         0 => String::new(),
-        runs => format!(", plus {} of special scenarios", count(runs, "run")),
+        passed => format!("; {} passed", count(passed, "short scenario")),
+    };
+    match result.basis.other_runs {
+        0 => String::new(),
+        runs => format!(", plus {}{scenarios}", count(runs, "directed run")),
     }
 }
 

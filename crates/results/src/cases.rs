@@ -9,6 +9,8 @@ use sibcheck_checkers::{AnyCheckedHistory, Outcome};
 pub enum CaseKind {
     /// A plan to be run.
     Plan,
+    /// A scenario.
+    Scenario,
     /// A recorded history to be checked.
     History,
     /// Scripted input and output of a node.
@@ -21,6 +23,7 @@ impl fmt::Display for CaseKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::Plan => "plan",
+            Self::Scenario => "scenario",
             Self::History => "history",
             Self::Conformance => "conformance",
             Self::Fuzz(target) => target,

@@ -103,9 +103,10 @@ const ENDED_AT_FINDING: &str = "the search ended at a finding";
 impl SubjectResult {
     /// All rows of this result, with those of the kept cases of its report.
     pub fn covers(&self, kept: &[KeptResult]) -> Vec<CoverageRow> {
-        // Only a program can have internal faults.
+        // Only a program can have internal faults and upgrades.
         let is_possible = |aspect: &Aspect| {
-            self.program.is_some() || !matches!(aspect, Aspect::Fault(fault) if fault.is_internal())
+            self.program.is_some()
+                || !matches!(aspect, Aspect::Fault(fault) if fault.is_internal() || *fault == FaultName::Upgrade)
         };
         let aspects = Aspect::all()
             .filter(is_possible)

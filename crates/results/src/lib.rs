@@ -55,3 +55,6 @@ pub use {
     program::ToleratedDeviation,
     sibcheck_driver::driver::{Deviation, UnknownRequest, UnsupportedKind},
 };
+
+/// The file of a finding with its scenario, if it is one.
+pub const SCENARIO_FILE: &str = "failure.scenario";

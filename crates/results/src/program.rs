@@ -18,6 +18,12 @@ pub struct ProgramFigures {
     pub command_line: String,
     /// The flag for the names of its nodes, empty for the default names.
     pub names_flag: String,
+    /// The flag `--upgrade-from` after a space, if it was given.
+    #[serde(default)]
+    pub upgrade_flag: String,
+    /// The further flags with which `replay` runs a scenario on it, each after a space.
+    #[serde(default)]
+    pub scenario_flags: String,
     /// Its dialect.
     pub dialect: Dialect,
     /// The kind of time in which it ran.

@@ -16,5 +16,6 @@ pub mod nodes;
 pub mod plans;
 pub mod protocol;
 pub mod runner;
+pub mod scenario;
 pub mod simulation;
 pub mod workloads;

@@ -34,6 +34,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "topology",
             "fault_interval",
             "max_down",
+            "upgrade_from",
             "replace_disks",
             "bursts",
             "all_faults_at_once",
@@ -73,6 +74,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 pub(in crate::cli) fn arrange(mut command: Command) -> Command {
     for id in [
         "max_down",
+        "upgrade_from",
         "network",
         "localhost_ports",
         "startup_timeout",

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
-
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     plans::{Plan, Shape, Time},
     runner::{Behaviours, Shortfall},
@@ -14,6 +14,9 @@ use crate::{
     FaultLevel, ObservedRun, Purpose, RunError, Subject, Tally,
     schedule::{ScheduleRequest, Supplier, Task, kind::SourceKind, plan_pool::add_outcomes},
 };
+
+/// The most failing keys of short scenarios that are run alone.
+const MAX_KEYS_TRIED_ALONE: usize = 3;
 
 /// A task and its result.
 pub(super) struct TaskResult<S: Subject> {
@@ -61,6 +64,38 @@ impl<S: Subject> Executor<'_, S> {
         }
     }
 
+    /// The scenario of one key that has violated the claim among many, and its run, if it fails alone too.
+    fn cut_down(&self, plan: &Plan, observed: &ObservedRun) -> Option<(Plan, ObservedRun)> {
+        let invariant = observed.run.gravest().filter(|_| plan.keys.len() > 1)?;
+        let violations = observed.run.history.violations();
+        let evidence = violations
+            .iter()
+            .filter(|violation| violation.invariant == invariant);
+        let keys = evidence.filter_map(|violation| {
+            Some(
+                observed
+                    .run
+                    .history
+                    .operation(*violation.evidence.first()?)
+                    .key,
+            )
+        });
+        // A key may have failed only because of the load of the others.
+        keys.take(MAX_KEYS_TRIED_ALONE).find_map(|key| {
+            let smaller = plan.of_key(key);
+            let (run, _) = self
+                .subject
+                .attempt(
+                    &smaller,
+                    Purpose::Repeat,
+                    self.subject.next_run(),
+                    &self.known,
+                )
+                .ok()?;
+            run.is_violation().then_some((smaller, run))
+        })
+    }
+
     fn run(&self, task: &mut Task, number: u64) -> Result<Option<RunSummary<S>>, RunError> {
         let Self {
             subject, request, ..
@@ -70,7 +105,7 @@ impl<S: Subject> Executor<'_, S> {
         let mut behaviours = None;
         let run = match (task.supplier.kind(), request.policy.records_behaviours) {
             (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
-            (None | Some(SourceKind::Scenario), true) => {
+            (None | Some(SourceKind::Reshaped), true) => {
                 let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
                 add_outcomes(&mut seen, &observed.run);
                 behaviours = (!observed.is_finding()).then_some(seen);
@@ -81,6 +116,10 @@ impl<S: Subject> Executor<'_, S> {
         let Some((mut observed, learned)) = run else {
             return Ok(None);
         };
+        let is_short = task.supplier.kind() == Some(SourceKind::Short);
+        if is_short && let Some(smaller) = self.cut_down(&plan, &observed) {
+            (plan, observed) = smaller;
+        }
         let mut unserved = None;
         if observed.serves_nothing() {
             unserved = Some(observed.clone());
@@ -100,6 +139,9 @@ impl<S: Subject> Executor<'_, S> {
         let mut uncounted = Tally::default();
         if counts.is_none() && !observed.is_finding() {
             uncounted.count_faults(&plan, &observed.run, FaultName::is_internal);
+            if is_short && observed.outcome() == Outcome::Valid {
+                uncounted.short_scenarios = plan.keys.len() as u64;
+            }
         }
         let shortfalls = observed.run.record.shortfalls.clone();
         let failure = Some(observed).filter(ObservedRun::is_finding);

@@ -430,7 +430,7 @@ impl Campaign {
         // Bounds have no internal faults, and a check of one run has no other run that serves.
         let is_learned = matches!(
             task.supplier.kind(),
-            Some(SourceKind::Aimed | SourceKind::Idle)
+            Some(SourceKind::Aimed | SourceKind::Idle | SourceKind::Short)
         ) || failure.observed.serves_nothing()
             || failure
                 .plan

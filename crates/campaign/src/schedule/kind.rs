@@ -1,10 +1,12 @@
 //! The kinds of sources.
 
-/// How the plans of a source are made. All kinds but the first are directed: only programs get them.
+/// How the plans of a source are made. All kinds but the first two are directed: only programs get them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SourceKind {
     /// By reshaping a random plan.
-    Scenario,
+    Reshaped,
+    /// From the list of all short scenarios.
+    Short,
     /// From a seed, for one situation.
     Directed,
     /// The same, but they are short and need no probe, so they also follow the small runs.

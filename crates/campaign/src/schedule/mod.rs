@@ -418,12 +418,12 @@ impl Schedule {
         let source = &SOURCES[at];
 
         let capabilities = subject.capabilities();
-        let is_scenario = source.kind == SourceKind::Scenario;
+        let is_reshaped = source.kind == SourceKind::Reshaped;
         // Directed plans do not wait for servers in real time.
         let can_be_directed = capabilities.is_program
             && !(capabilities.has_long_runs() && self.state.shape.time == Time::Real);
         if capabilities.is_steady
-            || !is_scenario && !can_be_directed
+            || !is_reshaped && source.kind != SourceKind::Short && !can_be_directed
             || self.request.policy.is_small && source.kind != SourceKind::Race
         {
             return Vec::new();
@@ -434,8 +434,12 @@ impl Schedule {
             return Vec::new();
         };
         let mut bounds = self.state.level_shape(level);
+        // Upgrades come with their own waits, which the other sources would not keep.
+        if source.kind != SourceKind::Short {
+            bounds.faults.retain(|fault| *fault != FaultName::Upgrade);
+        }
         // Many small scenarios test more failovers than a few large ones.
-        if is_scenario && !bounds.has_leader() {
+        if is_reshaped && !bounds.has_leader() {
             bounds = self.request.sizes.of_run(bounds, number);
         }
         let seed = self.state.seed.wrapping_add(number);
@@ -456,7 +460,7 @@ impl Schedule {
         }
         let task = |plan| Task {
             supplier: Supplier::Source(at),
-            level: (is_scenario && !self.request.policy.plans_runs).then_some(level),
+            level: (is_reshaped && !self.request.policy.plans_runs).then_some(level),
             seed,
             bounds: bounds.clone(),
             plan: Some(plan),
@@ -489,7 +493,10 @@ impl Schedule {
                 && at < self.state.highest_level()
                 && !self.request.has_long_runs;
             let has_no_effect = at > 0 && self.state.coverage().has_nothing_to_affect(level);
-            if spares_leader || has_no_effect {
+            // The level of the harshest restart has the milder ones, too.
+            let is_restart = |level: &FaultLevel| matches!(level.own[..], [fault] if FaultName::RESTARTS.contains(&fault));
+            let is_milder = is_restart(level) && self.state.levels[at + 1..].iter().any(is_restart);
+            if spares_leader || has_no_effect || is_milder {
                 1
             } else {
                 rounds

@@ -71,7 +71,7 @@ impl ScheduleRequest {
     /// directed runs would otherwise take most of the first minute. Servers get too few runs to wait that long.
     pub(super) fn delay(&self, kind: SourceKind) -> u64 {
         let comes_early = match kind {
-            SourceKind::Scenario => true,
+            SourceKind::Reshaped | SourceKind::Short => true,
             SourceKind::Race => !self.follows_virtual_dialect,
             SourceKind::Directed | SourceKind::Aimed | SourceKind::Idle => false,
         };
@@ -125,7 +125,7 @@ mod tests {
                 follows_virtual_dialect,
                 ..ScheduleRequest::default()
             };
-            [SourceKind::Scenario, SourceKind::Race, SourceKind::Aimed]
+            [SourceKind::Reshaped, SourceKind::Race, SourceKind::Aimed]
                 .map(|kind| request.delay(kind))
         };
         assert_eq!(delays(SearchPolicy::CHECK, true), [0, 0, 0]);

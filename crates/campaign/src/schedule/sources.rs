@@ -6,9 +6,9 @@ use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
         Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
-        race_for_new_keys, replace_disk, restarts::restart_quickly, schedule_leaders,
-        stall_commits, takeover_reads,
+        race_for_new_keys, replace_disk, schedule_leaders, stall_commits, takeover_reads,
     },
+    scenario::{short::ShortScenarios, sweep::overtaken_messages},
     simulation::{
         FaultName::{ClientLoss, DiskLoss, Partition, Pause},
         Nanos,
@@ -16,12 +16,19 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    kind::SourceKind::{self, Aimed, Directed, Idle, Race, Scenario},
+    kind::SourceKind::{self, Aimed, Directed, Idle, Race, Reshaped, Short},
+    request::FIRST_ROUNDS,
     source_input::{SourceInput, with_mixed_faults},
 };
 
 /// The number of rounds whose calls of sources even a search of one run gets.
 pub(super) const MIN_ROUNDS: u64 = 3;
+
+/// The runs of short scenarios in each of the first rounds.
+const SHORT_CALLS_PER_ROUND: u64 = 2;
+
+/// How many of all these are made if nodes follow a leader, whose heartbeats make long faults expensive.
+const FIRST_SHORT_RUNS_WITH_LEADER: u64 = 2;
 
 /// The length of the first idle period, which also shows what a longer one costs.
 const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
@@ -31,7 +38,7 @@ const IDLE_EVENTS: u64 = 1_000;
 const LONG_IDLE_EVENTS: u64 = 10_000;
 
 /// What the runs at crash sites may cost in each of the first calls. Later calls have one run each.
-const FIRST_CRASHES_COST: u64 = 56_000;
+const FIRST_CRASHES_COST: u64 = 10_000;
 
 /// The same with a leader, whose first pass has many other sources.
 const FIRST_CRASHES_COST_WITH_LEADER: u64 = 8_000;
@@ -60,7 +67,14 @@ pub(crate) struct PlanSource {
 #[rustfmt::skip]
 pub(crate) const SOURCES: &[PlanSource] = &[
     PlanSource {
-        name: "contention", kind: Scenario, first_calls: [0, 1, 0, 0], weight: 50,
+        name: "short scenarios", kind: Short, first_calls: [SHORT_CALLS_PER_ROUND; 4], weight: 30,
+        effect: "One short list of faults meets every short script of requests, each on a key of its own.",
+        needs: "siblings, registers, a set or a counter; runs of at least the usual size; neither real time nor `--rate`",
+        applies: |input| !input.bounds.is_restricted(),
+        plans: short_scenarios,
+    },
+    PlanSource {
+        name: "contention", kind: Reshaped, first_calls: [0, 1, 0, 0], weight: 50,
         effect: "There are no faults, and clients hardly pause.",
         needs: "transactions with a leader",
         applies: |input| input.bounds.has_leader() && input.bounds.has_transactions(),
@@ -88,77 +102,84 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: unusual_values,
     },
     PlanSource {
-        name: "new keys", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 70,
+        name: "piled-up input", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
+        effect: "More than 4 KB of requests wait for one node at once.",
+        needs: "runs of at least the usual size, no `--rate`",
+        applies: |input| !input.bounds.is_restricted(),
+        plans: |input| input.directed(directed::piled_up_input),
+    },
+    PlanSource {
+        name: "new keys", kind: Reshaped, first_calls: [0, 1, 0, 1], weight: 70,
         effect: "Transactions race for two new keys, without faults.",
         needs: "a program whose transactions get new keys",
         applies: |input| input.capabilities.is_program && input.bounds.has_transactions(),
         plans: |input| input.reshape(race_for_new_keys),
     },
     PlanSource {
-        name: "stalled commits", kind: Scenario, first_calls: [0, 1, 0, 1], weight: 100,
+        name: "stalled commits", kind: Reshaped, first_calls: [0, 1, 0, 1], weight: 100,
         effect: "Clients hardly pause, while one node after the other is briefly paused.",
         needs: "transactions with a leader, `pause`",
         applies: |input| input.bounds.has_leader() && input.bounds.has_transactions() && input.allows(Pause),
         plans: |input| input.reshape(stall_commits),
     },
     PlanSource {
-        name: "actions", kind: Scenario, first_calls: [0, 2, 1, 1], weight: 60,
+        name: "actions", kind: Reshaped, first_calls: [0, 2, 1, 1], weight: 60,
         effect: "Nodes are asked for their actions in a random run, and may crash during them.",
         needs: "a node that offers actions",
         applies: |input| input.wants(Actions),
         plans: actions,
     },
     PlanSource {
-        name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 3,
-        effect: "Each node, and then all nodes, restart quickly after a run without other faults.",
+        name: "restarts", kind: Directed, first_calls: [0, 1, 1, 0], weight: 25,
+        effect: "One node, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
-        plans: |input| input.directed(directed::restarts),
+        plans: |input| input.directed(|bounds, seed| directed::restarts(bounds, seed, input.number)),
     },
     PlanSource {
-        name: "leader schedule", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 120,
+        name: "overtaken messages", kind: Aimed, first_calls: [0, 0, 1, 0], weight: 5,
+        effect: "A message of each type that was seen is held while a key is written. The leader is cut off when it has arrived.",
+        needs: "registers with a leader, `reorder` and `partition`, virtual time",
+        applies: |input| input.bounds.time == Time::Virtual,
+        plans: |input| input.directed(|bounds, seed| overtaken_messages(bounds, seed, &input.subject.message_types())),
+    },
+    PlanSource {
+        name: "leader schedule", kind: Reshaped, first_calls: [0, 0, 1, 1], weight: 120,
         effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
         needs: "registers with a leader, at least three nodes, `partition` and `pause`",
         applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions(),
         plans: |input| input.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, input.seed, random)),
     },
     PlanSource {
-        name: "held messages", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 40,
+        name: "held messages", kind: Reshaped, first_calls: [0, 0, 1, 0], weight: 40,
         effect: "Single messages are delayed until a later term.",
         needs: "a leader, `reorder`, no `--latency`",
         applies: |input| input.bounds.has_leader(),
         plans: |input| input.reshape(hold_messages),
     },
     PlanSource {
-        name: "late retries", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 50,
+        name: "late retries", kind: Reshaped, first_calls: [0, 0, 1, 0], weight: 50,
         effect: "Clients retry after many other writes, and after a failover or a restart of all nodes.",
         needs: "registers with a leader and retries, `client-loss`",
         applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions() && input.allows(ClientLoss),
         plans: |input| input.reshape(delay_retries),
     },
     PlanSource {
-        name: "quick restart", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 25,
-        effect: "A node restarts at once and takes the last requests of a random run.",
-        needs: "`stop`, `crash` or `power-loss`, virtual time",
-        applies: |input| input.bounds.time == Time::Virtual,
-        plans: |input| input.reshape(restart_quickly),
-    },
-    PlanSource {
-        name: "late minority", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 30,
+        name: "late minority", kind: Reshaped, first_calls: [0, 0, 1, 1], weight: 30,
         effect: "All nodes go down, a majority returns long before the rest, and further faults follow.",
-        needs: "`stop`, `crash` or `power-loss`, at least three nodes, virtual time",
-        applies: |input| input.bounds.time == Time::Virtual,
+        needs: "a leader, `stop`, `crash` or `power-loss`, at least three nodes, virtual time",
+        applies: |input| input.bounds.time == Time::Virtual && input.bounds.has_leader(),
         plans: |input| input.reshape(delay_minority),
     },
     PlanSource {
-        name: "lost disk", kind: Scenario, first_calls: [0, 0, 1, 0], weight: 40,
+        name: "lost disk", kind: Reshaped, first_calls: [0, 0, 1, 0], weight: 40,
         effect: "A node loses its disk while another node lags and the leader is cut off.",
         needs: "a leader, `--replace-disks`",
         applies: |input| input.request.replaces_disks && input.bounds.has_leader(),
         plans: lost_disk,
     },
     PlanSource {
-        name: "replaced disk", kind: Scenario, first_calls: [0, 0, 1, 1], weight: 50,
+        name: "replaced disk", kind: Reshaped, first_calls: [0, 0, 1, 1], weight: 50,
         effect: "A node with an empty or old disk takes writes before it hears from the others.",
         needs: "neither a leader nor transactions, `--replace-disks`",
         applies: |input| input.request.replaces_disks && !input.bounds.has_leader() && !input.bounds.has_transactions(),
@@ -186,13 +207,39 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: idle_period,
     },
     PlanSource {
-        name: "mutations", kind: Scenario, first_calls: [0, 0, 0, 0], weight: 33,
+        name: "mutations", kind: Reshaped, first_calls: [0, 0, 0, 0], weight: 33,
         effect: "A plan of the pool runs again with other latencies and client timing.",
         needs: "`fuzz --mutate`",
         applies: |input| input.request.mutates,
         plans: mutation,
     },
 ];
+
+fn short_scenarios(input: &SourceInput<'_>) -> Vec<Plan> {
+    let Some(all) = ShortScenarios::of(input.bounds, input.capabilities.max_down) else {
+        return Vec::new();
+    };
+    let first_calls = SHORT_CALLS_PER_ROUND * FIRST_ROUNDS;
+    let first_runs = match input.request.runs.iter().max() {
+        _ if input.bounds.has_leader() => FIRST_SHORT_RUNS_WITH_LEADER,
+        Some(rounds) => SHORT_CALLS_PER_ROUND * FIRST_ROUNDS.min(*rounds),
+        None => first_calls,
+    };
+    // The first pass has each scenario once. Later calls go on where it has ended, until each node has been hit.
+    let (number, end) = match input.number.checked_sub(first_calls) {
+        None => (input.number, first_runs.min(all.runs())),
+        Some(later) => (
+            first_runs.min(all.runs()) + later,
+            all.runs() * u64::from(input.bounds.nodes),
+        ),
+    };
+    let first_seed = input.seed.wrapping_sub(input.number);
+    input.directed(|_, _| {
+        (number < end)
+            .then(|| all.plan(number, first_seed))
+            .flatten()
+    })
+}
 
 fn actions(input: &SourceInput<'_>) -> Vec<Plan> {
     let offered = input.subject.offered_actions();
@@ -217,7 +264,9 @@ fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
 fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
     let budget = match (input.is_first_call, input.bounds.has_leader()) {
         (false, _) => 0,
-        (true, false) => FIRST_CRASHES_COST,
+        (true, false) => {
+            std::env::var("TEMP_BUDGET").map_or(FIRST_CRASHES_COST, |v| v.parse().unwrap_or(0))
+        }
         (true, true) => FIRST_CRASHES_COST_WITH_LEADER,
     };
     let of_errors = input
@@ -285,8 +334,8 @@ mod tests {
                 needs,
                 ..
             } = source;
-            let kind = if source.kind == Scenario {
-                "scenario"
+            let kind = if source.kind == Reshaped {
+                "reshaped"
             } else {
                 "directed"
             };

@@ -7,16 +7,16 @@
 
 mod requests;
 
-use std::collections::BTreeMap;
-
 use serde_json::Value as Json;
 use sibcheck_campaign::{CheckedRun, check_run};
 use sibcheck_checkers::{display, history};
+use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
     nodes::{InProcess, Serves, node_name},
-    plans::{Act, Plan, PlanStep},
+    plans::{Act, Plan, PlanStep, Shape},
     runner::{RecordedRun, drive, drive_until},
-    simulation::{Fault, FaultKind, Latency, Nanos, NetworkPlan, PartitionShape},
+    scenario::{Change, Target},
+    simulation::{Latency, Nanos, NetworkPlan},
     workloads::Workload,
 };
 use sibcheck_stores::{Key, Store};
@@ -45,28 +45,8 @@ pub type OperationOf<N> = history::Operation<ObjectOf<N>>;
 /// The time between the end of one step and the start of the next.
 const PAUSE: Nanos = Nanos::from_millis(1);
 
-/// The end of a fault that is still going on: the latest time that a plan can have.
-const OPEN: Nanos = Nanos::from_millis(3_600_000);
-
 /// The most nodes of a demo; the output for more would be hard to follow.
 pub const MAX_NODES: u32 = 20;
-
-/// What can be wrong with a node for a while.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Trouble {
-    /// It is down.
-    Down,
-    /// It stands still.
-    Paused,
-    /// It was told to leave, or others were told to go on without it.
-    Left,
-}
-
-#[derive(Clone, Debug)]
-struct Partition {
-    fault: usize,
-    groups: Vec<Vec<u32>>,
-}
 
 /// The simulated nodes.
 type SimulatedNodes<N> = InProcess<<N as Steppable>::Workload, N>;
@@ -74,16 +54,15 @@ type SimulatedNodes<N> = InProcess<<N as Steppable>::Workload, N>;
 /// A cluster and everything that happened in it so far.
 pub struct SteppedCluster<N: Steppable> {
     store: Store,
-    /// All requests and faults so far. Faults that are still going on end at [`OPEN`].
+    /// All requests and faults so far. Faults that are still going on end at the latest time that a plan can have.
     pub(super) plan: Plan,
     now: Nanos,
     /// When the last operation ended.
     answered: Nanos,
     /// The users' names of the plan's clients.
     players: Vec<Key>,
-    /// Nodes that are in trouble, each with its fault.
-    troubles: BTreeMap<(Trouble, u32), usize>,
-    partition: Option<Partition>,
+    /// The groups of the current partition.
+    groups: Vec<Vec<u32>>,
     nodes: SimulatedNodes<N>,
     recorded: RecordedRun<ObjectOf<N>>,
 }
@@ -106,7 +85,11 @@ pub(super) fn blank(store: Store, nodes: u32, seed: u64, node_latency: Latency) 
         together_ns: Nanos::ZERO,
         steady: false,
     };
-    Plan::blank(store, nodes, network, "sibcheck demo".to_owned())
+    Plan::blank(
+        &Shape::with_nodes(store, nodes),
+        network,
+        "sibcheck demo".to_owned(),
+    )
 }
 
 impl<N: Steppable> SteppedCluster<N> {
@@ -119,8 +102,7 @@ impl<N: Steppable> SteppedCluster<N> {
             now: Nanos::ZERO,
             answered: Nanos::ZERO,
             players: Vec::new(),
-            troubles: BTreeMap::new(),
-            partition: None,
+            groups: Vec::new(),
             nodes,
             recorded,
         }
@@ -163,24 +145,22 @@ impl<N: Steppable> SteppedCluster<N> {
 
     /// Whether a node is down.
     pub fn is_down(&self, node: u32) -> bool {
-        self.is_in(Trouble::Down, node)
+        self.plan.is_down(Target::Node(node))
     }
 
-    pub(super) fn is_in(&self, trouble: Trouble, node: u32) -> bool {
-        self.troubles.contains_key(&(trouble, node))
+    /// Whether a node is paused.
+    pub fn is_paused(&self, node: u32) -> bool {
+        self.plan.is_paused(Target::Node(node))
     }
 
-    /// How many nodes are in this trouble.
-    pub(super) fn all_in(&self, trouble: Trouble) -> usize {
-        let troubles = self.troubles.keys();
-        troubles.filter(|(other, _)| *other == trouble).count()
+    /// The names of the nodes.
+    pub fn node_names(&self) -> Vec<Actor> {
+        (0..self.nodes()).map(node_name).collect()
     }
 
     /// The groups of the current partition, empty if there is none.
     pub fn groups(&self) -> &[Vec<u32>] {
-        self.partition
-            .as_ref()
-            .map_or(&[], |partition| &partition.groups)
+        &self.groups
     }
 
     /// The operations so far, in the order of their requests.
@@ -212,118 +192,21 @@ impl<N: Steppable> SteppedCluster<N> {
             .collect()
     }
 
-    /// Crashes a node, which loses what it had not written to its storage.
+    /// Begins or ends faults.
     ///
     /// # Errors
     ///
-    /// When the node is down already, or stands still.
-    pub fn kill(&mut self, node: u32) -> Result<(), Refusal> {
-        self.check_runs(node)?;
-        self.begin_trouble(Trouble::Down, node, FaultKind::Crash { node })
-    }
-
-    /// Restarts a node that is down, with the data on its storage.
-    ///
-    /// # Errors
-    ///
-    /// When the node is up.
-    pub fn restart(&mut self, node: u32) -> Result<(), Refusal> {
-        self.end_trouble(Trouble::Down, node, Refusal::Up)
-    }
-
-    /// Lets a node stand still. It loses nothing, and does nothing meanwhile.
-    ///
-    /// # Errors
-    ///
-    /// When the node is down, or stands still already.
-    pub fn pause(&mut self, node: u32) -> Result<(), Refusal> {
-        self.check_runs(node)?;
-        self.begin_trouble(Trouble::Paused, node, FaultKind::Pause { node })
-    }
-
-    /// Lets a node go on that stands still. It first handles what has arrived meanwhile.
-    ///
-    /// # Errors
-    ///
-    /// When the node does not stand still.
-    pub fn resume(&mut self, node: u32) -> Result<(), Refusal> {
-        self.end_trouble(Trouble::Paused, node, Refusal::Awake)
-    }
-
-    fn check_runs(&self, node: u32) -> Result<(), Refusal> {
-        if self.is_down(node) {
-            return Err(Refusal::Down(node_name(node)));
-        }
-        if self.is_in(Trouble::Paused, node) {
-            return Err(Refusal::Paused(node_name(node)));
-        }
-        Ok(())
-    }
-
-    pub(super) fn begin_trouble(
-        &mut self,
-        trouble: Trouble,
-        node: u32,
-        what: FaultKind,
-    ) -> Result<(), Refusal> {
-        let fault = self.begin(what)?;
-        self.troubles.insert((trouble, node), fault);
-        Ok(())
-    }
-
-    /// Ends the trouble of a node, or refuses with this reason if there is none.
-    pub(super) fn end_trouble(
-        &mut self,
-        trouble: Trouble,
-        node: u32,
-        otherwise: fn(sibcheck_clocks::Actor) -> Refusal,
-    ) -> Result<(), Refusal> {
-        let Some(&fault) = self.troubles.get(&(trouble, node)) else {
-            return Err(otherwise(node_name(node)));
-        };
+    /// When that makes no sense after the earlier steps, or it has been played for too long.
+    pub fn change(&mut self, change: &Change) -> Result<(), Refusal> {
         let at = self.next()?;
-        self.end(fault, at);
-        self.troubles.remove(&(trouble, node));
-        Ok(())
-    }
-
-    /// Splits the cluster, so that nodes reach only their own group. An earlier partition ends.
-    ///
-    /// # Errors
-    ///
-    /// When it has been played for too long.
-    pub fn partition(&mut self, groups: Vec<Vec<u32>>) -> Result<(), Refusal> {
-        let group = |node: u32| groups.iter().position(|group| group.contains(&node));
-        let all = 0..self.plan.nodes;
-        let cut = all
-            .clone()
-            .flat_map(|from| all.clone().map(move |to| (from, to)))
-            .filter(|(from, to)| group(*from) != group(*to))
-            .collect();
-        // The shape is only a description; the links decide what is cut.
-        let what = FaultKind::Partition {
-            shape: PartitionShape::Halves,
-            cut,
-        };
-        let at = self.next()?;
-        let before = self.partition.take();
-        if let Some(before) = before {
-            self.plan.faults[before.fault].end_ns = at;
+        let mut plan = self.plan.clone();
+        plan.change(change, at, &self.node_names())?;
+        self.advance_to(plan, at);
+        match change {
+            Change::Partition(groups) => self.groups.clone_from(groups),
+            Change::Heal => self.groups.clear(),
+            _ => {}
         }
-        let fault = self.begin(what)?;
-        self.partition = Some(Partition { fault, groups });
-        Ok(())
-    }
-
-    /// Ends the partition.
-    ///
-    /// # Errors
-    ///
-    /// When there is no partition.
-    pub fn heal(&mut self) -> Result<(), Refusal> {
-        let at = self.next()?;
-        let partition = self.partition.take().ok_or(Refusal::Whole)?;
-        self.end(partition.fault, at);
         Ok(())
     }
 
@@ -356,6 +239,7 @@ impl<N: Steppable> SteppedCluster<N> {
                 node: N::usual_node(self, plan.keys[last.key as usize].as_str()),
                 key: last.key,
                 act: N::READ,
+                nowait: false,
             }]);
         }
         let names = (1..)
@@ -409,27 +293,6 @@ impl<N: Steppable> SteppedCluster<N> {
         Ok(at)
     }
 
-    /// Starts a fault and returns its position in the plan.
-    fn begin(&mut self, what: FaultKind) -> Result<usize, Refusal> {
-        let at = self.next()?;
-        let mut plan = self.plan.clone();
-        plan.faults.push(Fault {
-            what,
-            begin_ns: at,
-            end_ns: OPEN,
-        });
-        let fault = plan.faults.len() - 1;
-        self.advance_to(plan, at);
-        Ok(fault)
-    }
-
-    /// Ends a fault.
-    fn end(&mut self, fault: usize, at: Nanos) {
-        let mut plan = self.plan.clone();
-        plan.faults[fault].end_ns = at;
-        self.advance_to(plan, at);
-    }
-
     /// Runs `plan`, which must be unchanged up to the present, until `now`.
     fn advance_to(&mut self, plan: Plan, now: Nanos) {
         (self.nodes, self.recorded) = run_until(self.store, &plan, now);
@@ -453,25 +316,10 @@ fn run_until<N: Steppable>(
     (nodes, recorded)
 }
 
-/// The position of a text among the values of a plan, to which it is added if it is missing.
-pub(super) fn value(plan: &mut Plan, text: &str) -> u32 {
-    place(&mut plan.values, Json::from(text))
-}
-
 /// A value in a sentence: a text as it is, if it is a plain word.
 pub(super) fn value_text(value: &Json) -> String {
     match value {
         Json::String(text) => display::key(text).into_owned(),
         other => display::value(other),
     }
-}
-
-/// The position of an entry in a table. Adds the entry if it is missing. O(table).
-fn place<T: PartialEq>(table: &mut Vec<T>, entry: T) -> u32 {
-    let at = table.iter().position(|other| *other == entry);
-    let at = at.unwrap_or_else(|| {
-        table.push(entry);
-        table.len() - 1
-    });
-    u32::try_from(at).unwrap_or(u32::MAX)
 }

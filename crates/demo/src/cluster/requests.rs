@@ -2,12 +2,13 @@
 
 use sibcheck_checkers::history::{self, Status};
 use sibcheck_simulator::{
-    plans::{Act, Plan, PlanStep},
+    plans::{Plan, PlanStep},
+    scenario::Request,
     simulation::Nanos,
 };
 use sibcheck_stores::Key;
 
-use super::{ObjectOf, OperationOf, Steppable, SteppedCluster, place, run_until};
+use super::{ObjectOf, OperationOf, Steppable, SteppedCluster, run_until};
 use crate::refusal::{MAX_VIRTUAL_TIME, Refusal};
 
 /// A client's request and its result.
@@ -42,6 +43,13 @@ impl<N: Steppable> SteppedCluster<N> {
         operation.status == Status::Info && self.now < given_up
     }
 
+    /// The operations whose clients wait for an answer, by position.
+    pub(crate) fn open(&self) -> Vec<usize> {
+        let all = self.operations().iter().enumerate();
+        let open = all.filter(|(_, operation)| self.is_open(operation));
+        open.map(|(position, _)| position).collect()
+    }
+
     fn standing(&self, player: usize) -> Standing {
         let steps = self.recorded.run.steps.iter();
         let operations = steps.zip(self.operations());
@@ -56,40 +64,45 @@ impl<N: Steppable> SteppedCluster<N> {
         }
     }
 
-    /// Sends a client's request, which consists of acts that follow each other at once. Lets time pass until the answer
-    /// or the timeout, if the request `waits`. Costs two runs then. Without `via`, it goes to the key's default node.
-    pub(crate) fn send<A: Into<Act>>(
+    /// Sends a request of a client. Lets time pass until the answer or the timeout, which costs two runs, unless the request is
+    /// `nowait`. Its answer is then among the operations later.
+    ///
+    /// # Errors
+    ///
+    /// When the client still waits for another answer, or the request would make the plan invalid.
+    pub fn request(
         &mut self,
-        client: &str,
-        key: &str,
-        via: Option<u32>,
-        waits: bool,
-        acts: impl FnOnce(&mut Plan) -> Vec<A>,
+        current_client: &str,
+        request: &Request,
     ) -> Result<RequestResult<ObjectOf<N>>, Refusal> {
-        let node = via.unwrap_or_else(|| N::usual_node(self, key));
+        let client = request.client.as_deref().unwrap_or(current_client);
+        let node = request
+            .via
+            .unwrap_or_else(|| N::usual_node(self, &request.key));
         let mut plan = self.plan.clone();
-        let acts = acts(&mut plan);
+        let acts = plan.acts_of(&request.operation)?;
         let at = self.next()?;
         let mut players = self.players.clone();
         let (player, free) = self.player(client, &mut players)?;
         plan.clients.resize(players.len(), Vec::new());
         let first = plan.clients[player].len();
-        let key = place(&mut plan.keys, Key::from(key));
+        let key = plan.place_key(&request.key);
         let mut think_ns = at.since(free);
         for act in acts {
             plan.clients[player].push(PlanStep {
                 think_ns,
                 node,
                 key,
-                act: act.into(),
+                act,
+                nowait: false,
             });
             think_ns = Nanos::ZERO;
         }
         plan.validated()?;
-        let (ended, operations) = if waits {
-            self.awaited(&mut plan, (player, first), at)?
-        } else {
+        let (ended, operations) = if request.nowait {
             (at, Vec::new())
+        } else {
+            self.awaited(&mut plan, (player, first), at)?
         };
         self.advance_to(plan, ended);
         self.answered = ended;

@@ -2,7 +2,7 @@
 
 use sibcheck_simulator::{
     nodes::{InProcess, SimulatedRegionNode},
-    plans::{Plan, PlanStep, Time},
+    plans::{Plan, PlanStep, Shape, Time},
     runner::{RecordedRun, drive_until},
     simulation::{Latency, Nanos, NetworkPlan},
     workloads::{Registers, registers::Act},
@@ -51,7 +51,7 @@ fn idle(store: Store, nodes: u32, seed: u64) -> Plan {
         together_ns: Nanos::ZERO,
         steady: false,
     };
-    let mut plan = Plan::blank(store, nodes, network, String::new());
+    let mut plan = Plan::blank(&Shape::with_nodes(store, nodes), network, String::new());
     plan.keys = vec!["cart".into()];
     plan.time = Time::Virtual;
     plan
@@ -84,6 +84,7 @@ fn measure(reads: Reads, nodes: u32, seed: u64, at_leader: bool) -> Cost {
         node: coordinator.unwrap_or(0),
         key: 0,
         act: Act::Read.into(),
+        nowait: false,
     };
     plan.clients = vec![(0..READS).map(step).collect()];
     let (_, with) = run(store, &plan);

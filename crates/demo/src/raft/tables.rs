@@ -12,7 +12,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    cluster::{Trouble, value_text},
+    cluster::value_text,
     words::{apart, line},
 };
 
@@ -44,7 +44,7 @@ pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
         };
         let value = found.value.as_ref().map(value_text);
         let value = key.map(|_| value.unwrap_or_else(|| "(no value)".to_owned()));
-        let still = play.is_in(Trouble::Paused, node);
+        let still = play.is_paused(node);
         let still = still.then(|| "(paused)".to_owned());
         let columns = format!(
             "  {name:<4} {:<11} {:>4} {:>5} {:>9}",

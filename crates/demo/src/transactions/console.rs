@@ -7,7 +7,7 @@ use sibcheck_base::outside::Outside;
 use sibcheck_built_in::RegionCluster;
 use sibcheck_checkers::history::Status;
 use sibcheck_reports::words::wrapped;
-use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
+use sibcheck_simulator::{nodes::node_name, scenario, simulation::Nanos};
 use sibcheck_stores::{
     Key, RequestId, Store, StoreNode,
     regions::{ClientRequest, Decision, Mode, MvccValue, Response, Strategy},
@@ -68,7 +68,7 @@ impl Console {
     ///
     /// When the line is no command, or names something that does not exist.
     pub fn answer(&mut self, line: &str, width: usize) -> Result<CommandOutput, String> {
-        let words = shell_words::split(line).map_err(|error| error.to_string())?;
+        let words = scenario::words(line).map_err(|error| error.to_string())?;
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let text = match words[..] {
             [] => String::new(),

@@ -278,6 +278,11 @@ impl<W: Workload> External<'_, W> {
                 .program
                 .launch(name.as_str(), folder, self.stderr_file(node))?
         };
+        if self.members[node as usize].is_old
+            && let Some(argv) = &self.program.old_argv
+        {
+            launch.argv.clone_from(argv);
+        }
         if let Some(namespaces) = self.transport.namespaces() {
             launch = namespaces.wrap(node as usize, launch)?;
         }

@@ -19,6 +19,8 @@ pub(super) struct Member {
     pub(super) framer: Framer,
     /// Whether it has responded to its `init`.
     pub(super) initialised: bool,
+    /// Whether it is started as the old program, since its upgrade is yet to come.
+    pub(super) is_old: bool,
     /// Whether it was started more than once.
     pub(super) has_restarted: bool,
     /// Whether it was sent the workload's greeting, such as `topology`, and has not responded yet.
@@ -57,6 +59,7 @@ impl Default for Member {
             process: None,
             framer: Framer::default(),
             initialised: false,
+            is_old: false,
             has_restarted: false,
             greeting_pending: false,
             outbox: Vec::new(),

@@ -219,6 +219,7 @@ impl<'p, W: Workload> External<'p, W> {
         folder: PathBuf,
     ) -> Self {
         let nodes = plan.nodes;
+        let is_old = plan.has_upgrades();
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         Self {
             program,
@@ -227,7 +228,12 @@ impl<'p, W: Workload> External<'p, W> {
             codec: W::Codec::new(schema, &names, plan.clients.len(), &plan.values),
             names,
             transport: Transport::Pipes,
-            members: (0..nodes).map(|_| Member::default()).collect(),
+            members: (0..nodes)
+                .map(|_| Member {
+                    is_old,
+                    ..Member::default()
+                })
+                .collect(),
             unstarted: nodes,
             folder,
             requests: BTreeMap::new(),

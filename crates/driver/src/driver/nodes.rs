@@ -1,5 +1,6 @@
 //! The interfaces through which the runner drives the processes of a program.
 
+use serde_json::Value as Json;
 use sibcheck_base::{random::stable_hash, time::nanos};
 use sibcheck_clocks::Actor;
 use sibcheck_process::Process;
@@ -72,6 +73,13 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
+    fn has_type(&self, message: &Packet, kind: &str) -> bool {
+        let Wire::Line(line) = &message.wire else {
+            return false;
+        };
+        serde_json::from_str(line).is_ok_and(|message: Json| message["body"]["type"] == kind)
+    }
+
     fn reply(&mut self, client: u32, message: Packet) -> Option<(u32, W::Reply)> {
         self.decode_response(client, message)
     }
@@ -95,6 +103,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     fn apply_fault(&mut self, node: u32, fault: NodeFault, out: &mut Vec<Output<Packet>>) {
         match fault {
             NodeFault::Stop => self.shut_down(node, out),
+            NodeFault::Upgrade => self.members[node as usize].is_old = false,
             NodeFault::Pause => {
                 self.members[node as usize].paused = true;
                 self.set_paused(node, true);

@@ -20,6 +20,8 @@ const TIMER_TIMEOUT: Duration = Duration::from_millis(12_500);
 pub struct Program {
     /// The program and its arguments.
     pub argv: Vec<String>,
+    /// The same for the version from which it is upgraded, if any.
+    pub old_argv: Option<Vec<String>>,
     /// The dialect of its requests and responses.
     pub dialect: Dialect,
     /// The parent folder for the folders of each run's nodes.
@@ -107,6 +109,7 @@ impl Program {
     pub fn new(argv: Vec<String>, dialect: Dialect, folder: PathBuf) -> Self {
         Self {
             argv,
+            old_argv: None,
             dialect,
             folder,
             startup_timeout: Duration::from_secs(10),

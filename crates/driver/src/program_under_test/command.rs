@@ -10,6 +10,11 @@ impl ProgramUnderTest {
         &self.command_line
     }
 
+    /// Its dialect as the user gave it, quoted for a shell.
+    pub fn dialect_name(&self) -> &str {
+        &self.dialect_name
+    }
+
     /// The beginning of a command that checks the program, without seed and bounds.
     pub fn command(&self) -> String {
         let (bin, dialect) = (shell_words::quote(&self.command_line), &self.dialect_name);

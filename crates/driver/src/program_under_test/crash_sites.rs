@@ -28,7 +28,7 @@ const POINTS_PER_SITE: usize = 4;
 const LATEST_OCCURRENCES: [usize; POINTS_PER_SITE] = [8, 24, 72, usize::MAX];
 
 /// The most sites that a plan aims at after its first.
-const MAX_FURTHER_SITES: usize = 3;
+const MAX_FURTHER_SITES: usize = 6;
 
 /// The number of runs in which a site is tried.
 const RUNS_PER_SITE: usize = 3;
@@ -102,7 +102,8 @@ impl CrashSites {
         operations: &FileOperations,
         cost: u64,
     ) {
-        if operations.by_site.is_empty() {
+        // The times of a scenario are not those of its run.
+        if operations.by_site.is_empty() || plan.is_scenario() {
             return;
         }
         let times = run.operations().map(|operation| Nanos(operation.invoked));

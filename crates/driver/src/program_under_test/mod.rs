@@ -73,6 +73,8 @@ pub struct ProgramUnderTest {
     program: Program,
     /// Its command line as the user gave it.
     command_line: String,
+    /// The same for the program from which it is upgraded, if any.
+    pub old_command_line: Option<String>,
     /// Its dialect as the user gave it.
     dialect_name: String,
     /// The number of the next run.
@@ -118,6 +120,7 @@ impl ProgramUnderTest {
         Self {
             program,
             command_line,
+            old_command_line: None,
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
             is_replay: false,

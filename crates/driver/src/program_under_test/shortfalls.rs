@@ -20,6 +20,9 @@ impl ProgramUnderTest {
         nodes: &External<'_, W>,
     ) -> BTreeSet<Shortfall> {
         let mut all = BTreeSet::new();
+        if plan.has_upgrades() && self.program.old_argv.is_none() {
+            all.insert(Shortfall::NoOldProgram);
+        }
         if plan.time == Time::Virtual {
             return all;
         }

@@ -1,16 +1,16 @@
 //! A program as the subject of a search.
 
-use std::sync::atomic::Ordering;
+use std::{cmp::Reverse, sync::atomic::Ordering};
 
-use sibcheck_base::registry::lock;
+use sibcheck_base::{registry::lock, sorting::Order};
 use sibcheck_campaign::{
     ObservedFeatures, ObservedRun, Planner, Purpose, RunError, RunStatistics, Subject,
     SubjectCapabilities,
 };
 use sibcheck_simulator::{
-    plans::{Plan, SeededChoices, Setup, Shape, Time},
+    plans::{Flags, Plan, SeededChoices, Setup, Shape, Time},
     runner::Behaviours,
-    simulation::Nanos,
+    simulation::{FaultName, Nanos},
 };
 
 use super::{ProgramFacts, ProgramUnderTest, may_follow_leader};
@@ -18,7 +18,12 @@ use crate::driver::{MAX_IDLE_PERIOD, NodeFailure, why_no_virtual_time};
 
 impl Planner for ProgramUnderTest {
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
-        self.command() + &self.flags_of_run(seed, shape)
+        let has_upgrades = shape.faults.contains(&FaultName::Upgrade);
+        let old = Flags::default().text(
+            "upgrade-from",
+            self.old_command_line.as_ref().filter(|_| has_upgrades),
+        );
+        format!("{}{old}{}", self.command(), self.flags_of_run(seed, shape))
     }
 
     /// Leaves out the command line, which may set secrets, as in `env TOKEN=… ./node`.
@@ -41,6 +46,12 @@ impl Planner for ProgramUnderTest {
         lock(&self.stats)
             .crash_sites
             .next_plans(shape, of_errors, budget)
+    }
+
+    fn message_types(&self) -> Vec<String> {
+        let mut counts = Vec::from_iter(self.sent());
+        counts.order_by_key(|(_, count)| Reverse(*count));
+        counts.into_iter().map(|(kind, _)| kind).collect()
     }
 
     fn offered_actions(&self) -> Vec<(u32, String)> {

@@ -65,7 +65,7 @@ pub(super) fn write_unsupported(
     let cas = program.unknown_request.iter().map(|_| "request cas");
     let mut names: Vec<_> = cas.chain(kinds.map(|each| each.kind.name())).collect();
     let rows = result.covers(&[]);
-    let restarts = [FaultName::Crash, FaultName::Stop, FaultName::PowerLoss].map(FaultName::name);
+    let restarts = FaultName::RESTARTS.map(FaultName::name);
     if program.dialect.has_shared_state() {
         let omitted = rows
             .iter()

@@ -175,7 +175,7 @@ pub(crate) fn runs(result: &SubjectResult) -> String {
         count(tally.operations, "operation"),
         count(tally.final_reads, "final read"),
         count(result.shape.nodes.into(), "node"),
-        phrases::and_other_runs(&result.basis),
+        phrases::and_other_runs(result),
     )
 }
 

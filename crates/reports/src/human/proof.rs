@@ -18,6 +18,9 @@ use super::text::{first_lines, height, indented, row, wrapped};
 /// The number of last operations that the long report shows of a failure.
 const LAST_OPERATIONS: usize = 10;
 
+/// A longer scenario is only in its file.
+const MAX_SCENARIO_LINES: usize = 20;
+
 /// The whole proof of a finding: what is wrong, the operations that show it, and where it is saved.
 pub(super) fn write_proof(
     out: &mut String,
@@ -133,6 +136,23 @@ pub(super) fn write_repeats(
     Ok(())
 }
 
+/// Writes the steps of a proof that is a short scenario, and the command that runs its file.
+fn write_scenario(out: &mut String, proof: &Proof, result: &SubjectResult) -> fmt::Result {
+    let Some(text) = proof.run.scenario(&proof.shrunk.plan) else {
+        return Ok(());
+    };
+    let mut label = "scenario";
+    if text.lines().count() <= MAX_SCENARIO_LINES {
+        for line in text.lines() {
+            writeln!(out, "  {:<12}{}", std::mem::take(&mut label), Outside(line))?;
+        }
+        label = "edit, rerun";
+    }
+    phrases::scenario_command(proof, result).map_or(Ok(()), |command| {
+        writeln!(out, "  {label:<12}{}", Outside(command))
+    })
+}
+
 /// Writes where a proof is saved, the commands for it, and the settings for the promises that it needs.
 pub(super) fn write_commands(
     out: &mut String,
@@ -140,6 +160,7 @@ pub(super) fn write_commands(
     result: &SubjectResult,
     width: usize,
 ) -> fmt::Result {
+    write_scenario(out, proof, result)?;
     match &proof.saved {
         Ok(folder) => {
             let saved = outside::path(folder);

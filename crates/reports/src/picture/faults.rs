@@ -178,6 +178,7 @@ impl DrawnFault<'_> {
             | FaultKind::DiskLoss(node)
             | FaultKind::OldDisk(node)
             | FaultKind::Stop(node)
+            | FaultKind::Upgrade(node)
             | FaultKind::Pause(node)
             | FaultKind::Leave(node)
             | FaultKind::DiskError(node)
@@ -204,7 +205,7 @@ impl DrawnFault<'_> {
             FaultKind::PowerLoss(_) => SpanKind::PowerLoss,
             FaultKind::DiskLoss(_) => SpanKind::DiskLoss,
             FaultKind::OldDisk(_) => SpanKind::OldDisk,
-            FaultKind::Stop(_) => SpanKind::Stop,
+            FaultKind::Stop(_) | FaultKind::Upgrade(_) => SpanKind::Stop,
             FaultKind::Pause(_) => SpanKind::Pause,
             FaultKind::Leave(_) => SpanKind::Leave,
             FaultKind::Clock { .. } => SpanKind::Clock,

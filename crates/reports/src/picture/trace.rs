@@ -157,6 +157,7 @@ impl Trace {
                 | FaultKind::DiskLoss(_)
                 | FaultKind::OldDisk(_)
                 | FaultKind::Stop(_)
+                | FaultKind::Upgrade(_)
                 | FaultKind::Leave(_) => (Fate::AtDeadNode, true),
                 FaultKind::Clock { .. }
                 | FaultKind::DiskError(_)

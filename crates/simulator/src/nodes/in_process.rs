@@ -285,6 +285,10 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         }
     }
 
+    fn has_type(&self, message: &Self::Message, kind: &str) -> bool {
+        self.message_type(message) == Some(kind)
+    }
+
     fn reply(&mut self, _: u32, message: Self::Message) -> Option<(u32, W::Reply)> {
         let Packet::Answer { to, answer } = message else {
             return None;
@@ -372,7 +376,8 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
                 self.crash(node, Death::Kill);
             }
             // The simulation holds back messages and timers, and these nodes do nothing on their own.
-            NodeFault::Pause | NodeFault::Resume => {}
+            // A store in this process has one version.
+            NodeFault::Pause | NodeFault::Resume | NodeFault::Upgrade => {}
             NodeFault::BackUp => {
                 hosted.backup = (hosted.disk.durable_copy(), hosted.disk.changes());
             }

@@ -44,6 +44,8 @@ pub enum Output<M> {
 pub enum NodeFault {
     /// The node shuts down cleanly: it loses nothing that it had accepted.
     Stop,
+    /// From its next start on, the node runs the program under test instead of the old one.
+    Upgrade,
     /// The node is paused; it gets no messages meanwhile.
     Pause,
     /// The paused node resumes.
@@ -142,6 +144,9 @@ pub trait Nodes<W: Workload = Siblings> {
 
     /// The request id of a message, if it is a client's request.
     fn request_id(&self, message: &Self::Message) -> Option<u32>;
+
+    /// Whether a message between nodes has this type.
+    fn has_type(&self, message: &Self::Message, kind: &str) -> bool;
 
     /// Decodes a message that arrived at a client into a request id and the response to that request. Returns `None` if
     /// the message is not a response.

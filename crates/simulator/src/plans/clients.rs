@@ -111,9 +111,7 @@ impl<W: Workload> Group<W> {
         let mut generator = W::ActGenerator::draw(choices);
         let mut style = ClientStyle::draw(choices);
         style.impose(stratum);
-        // Maelstrom binds each client to one node, and programs for its workloads rely on that.
-        let program = shape.program.as_ref();
-        if program.is_some_and(Dialect::is_maelstrom_workload) {
+        if shape.binds_clients() {
             style.impose(Stratum::Staying);
             // Only a stronger claim says what a read at another node shows right after a write.
             if shape.claim == Claim::Eventual {
@@ -201,6 +199,7 @@ pub(super) fn clients<W: Workload>(
                     ),
                     key: 0,
                     act: act.into(),
+                    nowait: false,
                 };
                 step.map_keys(|_, _| {
                     narrow(

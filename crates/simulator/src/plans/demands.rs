@@ -12,12 +12,12 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    simulation::{Latency, Nanos, NetworkPlan},
-    workloads::{Act, Acts, Dialect, Schema, Script, Topology, Workload, with_schema},
+    simulation::{Nanos, NetworkPlan},
+    workloads::{Act, Acts, Dialect, Schema, Script, Workload, with_schema},
 };
 
 use super::{
-    Plan, PlanStep, Setup, Shape,
+    Plan, PlanStep, Shape,
     generate::{PERIODS_TO_SETTLE, plain_keys},
 };
 
@@ -104,6 +104,7 @@ fn timed<A: Acts + Into<Act>>(script: &Script<A>, nodes: u32, slot: Nanos) -> Ve
             node: line.client % nodes,
             key: line.key,
             act: line.act.into(),
+            nowait: false,
         });
         *free = begin + CLIENT_LATENCY.times(legs);
         begin = begin + slot;
@@ -131,42 +132,21 @@ fn plan<W: Workload>(
         .flat_map(PlanStep::keys)
         .max()
         .map(|key| key as usize + 1);
-    let constant = |ns| Latency::Constant { ns };
-    let mut plan = Plan {
-        setup: Setup::default(),
-        origin: format!("sibcheck conform: {what}"),
-        store: None,
-        program: Some(dialect.clone()),
+    let network = NetworkPlan::constant(0, CLIENT_LATENCY, NODE_LATENCY);
+    let bounds = Shape {
         time: shape.time,
+        period: shape.period,
         claim: schema.demanded(nodes),
-        replica_monotonic: false,
-        nodes,
+        ..Shape::of_program(dialect.clone(), nodes)
+    };
+    Plan {
         keys: plain_keys::<W>(Some(schema), keys.unwrap_or(1)),
         values: (0..script.values as usize)
             .map(|at| W::plain_value(at, true))
             .collect(),
-        network: NetworkPlan {
-            seed: 0,
-            client_latency: constant(CLIENT_LATENCY),
-            node_latency: constant(NODE_LATENCY),
-            links: Vec::new(),
-            together_ns: Nanos::ZERO,
-            steady: false,
-        },
-        topology: Topology::default(),
-        timeout_ns: Nanos::ZERO,
-        anti_entropy_ns: Nanos::from_millis(50),
-        settle_ns: Nanos::ZERO,
         clients,
-        faults: Vec::new(),
-        expect: None,
-        violated: None,
-    };
-    plan.fit_timeouts_to_network();
-    if let Some(period) = shape.period {
-        plan.fit_timeouts_to_period(period, shape.time);
+        ..Plan::blank(&bounds, network, format!("sibcheck conform: {what}"))
     }
-    plan
 }
 
 /// The demands on every store of this dialect, each for fresh nodes. Only the number of nodes, the kind of

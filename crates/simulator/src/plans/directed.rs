@@ -14,9 +14,7 @@ use crate::simulation::Outage;
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultKind, FaultName, Latency, LeaderFault, Link, Nanos},
-    workloads::{
-        Act, Dialect, Schema as _, WorkloadName, collections, registers, siblings, with_schema,
-    },
+    workloads::{Act, Schema as _, WorkloadName, collections, registers, siblings, with_schema},
 };
 
 /// The most operations around an idle period.
@@ -53,6 +51,9 @@ const STALLING: Latency = Latency::SeldomLate {
 /// The pause of the other clients. They complete a few operations during a stall.
 const PAUSE_BESIDE_STALLS: Nanos = Nanos::from_millis(8);
 
+/// So many requests have more than 4 KB in any dialect.
+const PILED_UP_REQUESTS: u32 = 80;
+
 /// A plan on one key, with plain values, a fast network and no faults.
 pub(super) fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
     on_fast_network(&plain_bounds(shape, operations), seed)
@@ -83,7 +84,7 @@ fn on_fast_network(shape: &Shape, seed: u64) -> Plan {
 }
 
 /// When the nodes have most likely elected a leader, if they need one.
-pub(super) fn start_time(shape: &Shape) -> Nanos {
+pub(crate) fn start_time(shape: &Shape) -> Nanos {
     shape
         .recovery
         .unwrap_or_default()
@@ -128,8 +129,8 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
         ..plain_bounds(shape, 2 * shape.operations.min(Shape::OPERATIONS))
     };
     let mut plan = on_fast_network(&bounds, seed);
-    // Clients move on together, so that they meet any leader. Those of Maelstrom's workloads stay at their node.
-    let stays = shape.program.as_ref()?.is_maelstrom_workload();
+    // Clients move on together, so that they meet any leader.
+    let stays = plan.binds_clients();
     let nodes = u64::from(plan.nodes);
     for steps in &mut plan.clients {
         let length = steps.len() as u64;
@@ -146,6 +147,47 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
             };
         }
     }
+    Some(plan)
+}
+
+/// A plan in which more than 4 KB of requests wait for one node at once, which fills the usual buffers of input.
+pub fn piled_up_input(shape: &Shape, seed: u64) -> Option<Plan> {
+    let bounds = Shape {
+        bursts: true,
+        ..plain_bounds(shape, 2 * PILED_UP_REQUESTS)
+    };
+    let mut plan = on_fast_network(&bounds, seed);
+    plan.network.client_latency = Latency::Constant { ns: FAST };
+    let steps = std::mem::take(&mut plan.clients).concat();
+    let (mut writes, reads): (Vec<_>, Vec<_>) = steps
+        .into_iter()
+        .partition(|step| step.act.alone().is_some());
+    // Reads do not contend, unless each needs consensus without a leader. Some workloads have none.
+    let has_rivals =
+        shape.workload() == WorkloadName::Registers && shape.nodes > 1 && !shape.has_leader();
+    let first = writes.pop()?;
+    let pile = reads
+        .iter()
+        .cycle()
+        .chain(&writes)
+        .take(PILED_UP_REQUESTS as usize);
+    let start = start_time(shape);
+    let node = narrow(seed % u64::from(plan.nodes));
+    let alone = |step: &PlanStep, think_ns| PlanStep {
+        think_ns,
+        node,
+        act: step.act.alone().unwrap_or(step.act),
+        ..step.clone()
+    };
+    plan.clients.push(vec![alone(&first, start)]);
+    for step in pile {
+        let mut step = alone(step, start + MAX_HEALTHY_LATENCY);
+        if has_rivals {
+            step.key = plan.add_key()?;
+        }
+        plan.clients.push(vec![step]);
+    }
+    plan.drop_unused_values();
     Some(plan)
 }
 
@@ -188,11 +230,14 @@ pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
-/// Plans that end with a quick restart: a short one for each node, and one for all nodes with each outage that the bounds
-/// allow. The first of these is long.
-pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
-    let outages = Outage::allowed(shape);
-    let Some(&first) = outages.first() else {
+/// Two plans that end with a quick restart: of one node, and of all. The outages that the bounds allow take `turn`s, the
+/// harshest and the mildest first. With the harshest, all nodes restart after a long run.
+pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
+    let mut outages = Outage::allowed(shape);
+    if let Some(others) = outages.get_mut(1..) {
+        others.reverse();
+    }
+    let Some(&outage) = outages.get(narrow(turn % outages.len().max(1) as u64) as usize) else {
         return Vec::new();
     };
     let operations = (3 * shape.operations)
@@ -222,48 +267,34 @@ pub fn restarts(shape: &Shape, seed: u64) -> Vec<Plan> {
         }
     }
     expose_losses(&mut calm, shape);
-    let node_of = |turn: u32| narrow(seed.wrapping_add(turn.into()) % u64::from(calm.nodes));
-    let of_one = (0..calm.nodes.min(MAX_NODES_PER_ROUND)).map(|turn| {
-        let mut plan = calm.clone();
-        let ending = Ending {
-            outage: first,
-            hits_all: false,
-            after_restart: AfterRestart::SecondOutage,
-        };
-        ending.after_steps(&mut plan, shape, node_of(turn), STEPS_BEFORE_RESTART);
-        plan
-    });
-    let of_all = outages.iter().map(|&outage| {
-        let mut plan = calm.clone();
-        let mut steps = STEPS_BEFORE_RESTART;
-        if outage == first {
-            steps = steps.max(
-                plan.clients
-                    .first()
-                    .map_or(0, Vec::len)
-                    .saturating_sub(SPARE_STEPS),
-            );
-            use_nodes_in_turn(&mut plan, node_of(0));
-        }
-        let ending = Ending {
-            outage,
-            hits_all: true,
-            after_restart: AfterRestart::Writes,
-        };
-        ending.after_steps(&mut plan, shape, node_of(0), steps);
-        plan
-    });
-    of_one.chain(of_all).collect()
+    let node = narrow(seed % u64::from(calm.nodes));
+    let mut of_one = calm.clone();
+    let ending = Ending {
+        outage,
+        hits_all: false,
+        after_restart: AfterRestart::SecondOutage,
+    };
+    ending.after_steps(&mut of_one, shape, node, STEPS_BEFORE_RESTART);
+    let mut of_all = calm;
+    let mut steps = STEPS_BEFORE_RESTART;
+    if turn.is_multiple_of(outages.len() as u64) {
+        let all_steps = of_all.clients.first().map_or(0, Vec::len);
+        steps = steps.max(all_steps.saturating_sub(SPARE_STEPS));
+        use_nodes_in_turn(&mut of_all, node);
+    }
+    let ending = Ending {
+        outage,
+        hits_all: true,
+        after_restart: AfterRestart::Writes,
+    };
+    ending.after_steps(&mut of_all, shape, node, steps);
+    vec![of_one, of_all]
 }
 
 /// Lets all clients use one node at a time, since news from its peers would make a restarted node write again. Clients of
 /// Maelstrom's workloads stay at their nodes.
 fn use_nodes_in_turn(plan: &mut Plan, first: u32) {
-    if plan
-        .program
-        .as_ref()
-        .is_some_and(Dialect::is_maelstrom_workload)
-    {
+    if plan.binds_clients() {
         return;
     }
     let length = plan.clients.iter().flatten().count() as u64;
@@ -277,7 +308,7 @@ fn use_nodes_in_turn(plan: &mut Plan, first: u32) {
 pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
     let dialect = shape.program.as_ref()?;
     let is_free = with_schema!(dialect.schema(), W, schema => schema.sends_anything());
-    let has_keys = with_schema!(dialect.schema(), W, schema => schema.has_keys());
+    let has_keys = dialect.has_keys();
     let write: fn(u32) -> Act = match shape.workload() {
         WorkloadName::Siblings => |value| {
             let context = siblings::ContextChoice::Blind;
@@ -319,6 +350,7 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
                 node,
                 key: if has_keys { key } else { 0 },
                 act,
+                nowait: false,
             }));
         }
         steps
@@ -415,6 +447,7 @@ pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
             node,
             key: 0,
             act,
+            nowait: false,
         };
         step.map_keys(|_, _| 0);
         step
@@ -455,30 +488,11 @@ pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn each_node_gets_a_restart_of_its_own() {
-        let shape = Shape {
-            time: Time::Virtual,
-            faults: vec![FaultName::Crash],
-            ..Shape::of_program(Dialect::Dvv, 5)
-        };
-        for seed in 0..5 {
-            let plans = restarts(&shape, seed);
-            for node in 0..5 {
-                assert!(
-                    plans
-                        .iter()
-                        .filter(|plan| !plan.faults.is_empty())
-                        .any(|plan| plan.faults.iter().all(|fault| fault.what.nodes() == [node]))
-                );
-            }
-        }
-    }
+    use crate::workloads::Dialect;
 
     #[test]
     fn directed_plans_can_be_saved_in_every_dialect() {
-        let mut counts = [0; 3];
+        let mut counts = [0; 4];
         for (seed, dialect) in (0..).zip(Dialect::all()) {
             let shape = Shape {
                 time: Time::Virtual,
@@ -490,6 +504,7 @@ mod tests {
                 idle,
                 unusual_values(&shape, seed),
                 isolated_reads(&shape, seed),
+                piled_up_input(&shape, seed),
             ];
             for (count, plan) in counts.iter_mut().zip(plans) {
                 if let Some(plan) = plan {

@@ -21,9 +21,11 @@ pub(super) fn expose_losses(plan: &mut Plan, shape: &Shape) {
         return;
     };
     let allows = |fault| shape.faults.contains(&fault);
-    let has_keys = with_schema!(dialect.schema(), W, schema => schema.has_keys());
     // A transaction cannot be moved to one key.
-    if has_keys && !shape.has_transactions() && [Crash, PowerLoss, Stop].into_iter().any(allows) {
+    if dialect.has_keys()
+        && !shape.has_transactions()
+        && [Crash, PowerLoss, Stop].into_iter().any(allows)
+    {
         add_cold_keys(plan);
     }
     let takes_long_texts = with_schema!(dialect.schema(), W, schema => schema.sends_anything())
@@ -38,8 +40,7 @@ pub(super) fn expose_losses(plan: &mut Plan, shape: &Shape) {
 impl Plan {
     /// Adds a plain key to a program's plan and returns its position, unless the dialect has no keys or the plan too many.
     pub(super) fn add_key(&mut self) -> Option<u32> {
-        let has_keys =
-            with_schema!(self.program.as_ref()?.schema(), W, schema => schema.has_keys());
+        let has_keys = self.program.as_ref()?.has_keys();
         let position =
             Some(narrow(self.keys.len() as u64)).filter(|at| has_keys && *at < MAX_PLAN_KEYS)?;
         // An unusual key may look like a plain one.

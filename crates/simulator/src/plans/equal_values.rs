@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Whether responses identify a write by its version.
-pub(super) fn are_distinguished(dialect: &Dialect) -> bool {
+pub(crate) fn are_distinguished(dialect: &Dialect) -> bool {
     matches!(dialect.schema(), AnySchema::Siblings(schema) if schema.reports_versions())
 }
 

@@ -323,7 +323,7 @@ pub(super) const MAX_FILE_OPERATIONS: u64 = 5;
 /// The most that a clock drifts, in parts per million. Several drifts may add up.
 const MAX_DRIFT_PPM: u64 = 200_000;
 
-/// Draws a fault of this kind, unless it is an internal one.
+/// Draws a fault of this kind, unless it is an internal one or an upgrade.
 pub(super) fn fault(
     name: FaultName,
     (nodes, length): (u32, Nanos),
@@ -372,7 +372,9 @@ pub(super) fn fault(
             node: narrow(choices.below(Purpose::Faults, u64::from(nodes))),
         },
         FaultName::Clock => wrong_clock(nodes, length, choices),
-        FaultName::DiskError | FaultName::Corruption | FaultName::Actions => return None,
+        FaultName::DiskError | FaultName::Corruption | FaultName::Actions | FaultName::Upgrade => {
+            return None;
+        }
     })
 }
 

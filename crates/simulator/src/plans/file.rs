@@ -24,7 +24,6 @@ impl Plan {
             });
         }
         Ok(Self {
-            #[cfg(feature = "programs")]
             origin: without_program(plan.origin),
             ..plan
         })
@@ -58,7 +57,6 @@ impl Plan {
 }
 
 /// An origin without `--bin` and its value.
-#[cfg(feature = "programs")]
 fn without_program(origin: String) -> String {
     let Some((before, _)) = origin.split_once(" --bin") else {
         return origin;

@@ -253,6 +253,7 @@ fn generate_of<W: Workload>(
         timeout_ns: Nanos::ZERO,
         anti_entropy_ns: ANTI_ENTROPY,
         settle_ns: Nanos::ZERO,
+        scenario_ns: None,
         network,
         topology: shape.conditions.topology,
         clients,

@@ -5,7 +5,7 @@
 
 use strum::VariantArray;
 
-use super::{Plan, Shape, restarts::DOWNTIME, scenarios::pick};
+use super::{Plan, Shape, reshape::pick, restarts::DOWNTIME};
 use crate::simulation::Outage;
 use crate::{
     choices::narrow,

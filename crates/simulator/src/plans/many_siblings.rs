@@ -39,13 +39,10 @@ pub(super) fn add(shape: &Shape, seed: Option<u64>, mut plan: Plan) -> Plan {
         None if shape.workload() == WorkloadName::Siblings => IN_PROCESS_PERIOD,
         _ => return plan,
     };
-    let is_restricted = shape.operations < Shape::OPERATIONS
-        || shape.clients < Shape::CLIENTS
-        || shape.keys < Shape::KEYS
-        || shape.conditions.rate.is_some()
-        || shape.conditions.big_values.is_some();
     // The offset selects a seed whose stratum is free.
-    if is_restricted || !seed.is_some_and(|seed| seed.wrapping_add(2).is_multiple_of(period)) {
+    if shape.is_restricted()
+        || !seed.is_some_and(|seed| seed.wrapping_add(2).is_multiple_of(period))
+    {
         return plan;
     }
     let mut writers = 0;
@@ -70,6 +67,7 @@ pub(super) fn add(shape: &Shape, seed: Option<u64>, mut plan: Plan) -> Plan {
             node: writer.saturating_sub(AT_ONE_NODE) % plan.nodes,
             key,
             act: Act::Write { value, context }.into(),
+            nowait: false,
         }]);
     }
     plan

@@ -31,9 +31,9 @@ mod many_siblings;
 mod migrate;
 mod mutation;
 mod neighbours;
+mod reshape;
 pub mod restarts;
 mod rotation;
-mod scenarios;
 mod schedule;
 mod servers;
 mod setup;
@@ -44,6 +44,7 @@ mod strata;
 mod strategy;
 mod tables;
 mod takeover;
+mod upgrades;
 mod validation;
 mod variants;
 mod virtual_servers;
@@ -54,6 +55,7 @@ pub use crate::choices::ByteChoices;
 pub use crate::choices::{Choices, SeededChoices};
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denial, demands};
+pub(crate) use equal_values::are_distinguished;
 pub use error::PlanError;
 pub use flags::Flags;
 pub(crate) use generate::LONG_TIMEOUT;
@@ -65,7 +67,7 @@ pub use log_patterns::{LogPattern, LogRule};
 pub use machine::{Date, Machine, Variables};
 pub use mutation::mutate;
 pub use neighbours::neighbours;
-pub use scenarios::{
+pub use reshape::{
     condense, delay_retries, hold_messages, race_for_new_keys, replace_disk, stall_commits,
 };
 pub use schedule::Pacing;
@@ -77,6 +79,7 @@ pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
 pub use takeover::takeover_reads;
+pub(crate) use validation::MAX_TIME_NS;
 pub use vocabulary::{DataKind, DataKinds, Table, UnknownKind};
 
 use std::{fmt, str::FromStr};
@@ -89,7 +92,7 @@ use sibcheck_stores::{Key, Store};
 use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
-    simulation::{Fault, Nanos, NetworkPlan},
+    simulation::{Fault, FaultName, Nanos, NetworkPlan},
     workloads::{
         Dialect, Topology, WorkloadName,
         collections::{Messages, TransactionOptions},
@@ -137,6 +140,10 @@ pub struct Plan {
     pub anti_entropy_ns: Nanos,
     /// How long the healed cluster is left alone before the final reads.
     pub settle_ns: Nanos,
+    /// For the plan of a scenario, how long that lasts. The times of such a plan are on a clock that stands still while a request
+    /// is in flight, so each step begins when those before it have ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scenario_ns: Option<Nanos>,
     /// What each client does, one operation after the other.
     pub clients: Vec<Vec<PlanStep>>,
     /// The faults.
@@ -182,6 +189,30 @@ impl Plan {
     /// The workload of the plan.
     pub fn workload(&self) -> WorkloadName {
         workload_of(self.store, self.program.as_ref())
+    }
+
+    /// Whether it is the plan of a scenario; see [`Plan::scenario_ns`].
+    pub const fn is_scenario(&self) -> bool {
+        self.scenario_ns.is_some()
+    }
+
+    /// Whether clients use several keys. If not, there is a single object.
+    pub(crate) fn has_keys(&self) -> bool {
+        self.program.as_ref().is_none_or(Dialect::has_keys)
+    }
+
+    /// Whether each client stays at one node. Maelstrom's do, and programs for its workloads may rely on that.
+    pub(crate) fn binds_clients(&self) -> bool {
+        self.program
+            .as_ref()
+            .is_some_and(Dialect::is_maelstrom_workload)
+    }
+
+    /// Whether its nodes begin as the old program.
+    pub fn has_upgrades(&self) -> bool {
+        self.faults
+            .iter()
+            .any(|fault| fault.what.name() == FaultName::Upgrade)
     }
 
     /// The dialect and the isolation level of its transactions, if it has any.
@@ -339,11 +370,14 @@ pub struct PlanStep<A = Act> {
     pub key: u32,
     /// The action.
     pub act: A,
+    /// In the plan of a scenario, whether its clock goes on during this operation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub nowait: bool,
 }
 
 impl PlanStep {
     /// Its key, or those of its micro-operations.
-    fn keys(&self) -> Vec<u32> {
+    pub(crate) fn keys(&self) -> Vec<u32> {
         match self.act {
             Act::Collections(act) if act.keys().next().is_some() => act.keys().collect(),
             _ => vec![self.key],

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     choices::narrow,
-    simulation::{Fault, Nanos, Outage, Random},
+    simulation::{Fault, Nanos, Outage},
     workloads::WorkloadName,
 };
 
@@ -20,9 +20,6 @@ pub(crate) const DOWNTIME: Nanos = Nanos::from_millis(1);
 
 /// The most keys that are written after a restart.
 const MAX_KEYS: usize = 3;
-
-/// The most steps that each client takes before the crash of a scenario.
-const MAX_STEPS: u64 = 12;
 
 /// A file operation of a run, as a fault can name it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -294,36 +291,12 @@ pub(super) fn add_client(
     plan.clients.extend((!steps.is_empty()).then_some(steps));
 }
 
-/// The scenario of a search: a random ending after a few steps. Does nothing unless nodes may go down, in virtual time.
-pub fn restart_quickly(plan: &mut Plan, shape: &Shape, random: &mut Random) {
-    let outages = Outage::allowed(shape);
-    let Some(&outage) = outages.get(narrow(random.below(outages.len().max(1) as u64)) as usize)
-    else {
-        return;
-    };
-    let ending = Ending {
-        outage,
-        hits_all: random.below(3) == 0,
-        after_restart: match random.below(4) {
-            0 => AfterRestart::Reads,
-            1 => AfterRestart::Writes,
-            _ => AfterRestart::SecondOutage,
-        },
-    };
-    let (node, steps) = (
-        narrow(random.below(plan.nodes.into())),
-        1 + narrow(random.below(MAX_STEPS)),
-    );
-    ending.after_steps(plan, shape, node, steps as usize);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::simulation::FaultName;
     use crate::{
-        plans::{SeededChoices, generate},
-        simulation::Purpose,
+        plans::{SeededChoices, directed::restarts, generate},
         workloads::Dialect,
     };
 
@@ -382,8 +355,7 @@ mod tests {
                     time: Time::Virtual,
                     ..Shape::of_program(dialect.clone(), 3)
                 };
-                let mut plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-                restart_quickly(&mut plan, &shape, &mut Random::new(seed, Purpose::Faults));
+                let plan = restarts(&shape, seed, seed).swap_remove(usize::from(seed % 2 == 1));
                 plan.validated().unwrap();
                 assert!(plan.faults.iter().all(|fault| fault.what.name() == kind));
                 let first = &plan.faults[0];

@@ -8,12 +8,12 @@ use std::num::NonZeroU32;
 use super::{
     Flags, NetworkKind, Plan, Shape, Time, durability, faults,
     generate::{self, LOCAL},
-    many_siblings, rotation, servers, virtual_servers,
+    many_siblings, rotation, servers, upgrades, virtual_servers,
 };
 use crate::{
     choices::{Choices, narrow},
     simulation::{Fault, FaultKind, FaultName, Link, Nanos, PartitionShape, Purpose},
-    workloads::{Schema as _, WorkloadName, with_schema},
+    workloads::WorkloadName,
 };
 
 /// The time from the last request to the final reads.
@@ -69,7 +69,9 @@ impl Pacing {
                 .map(|at| plan.faults[at as usize].clone())
                 .collect();
         }
-        many_siblings::add(shape, choices.seed(), plan)
+        let mut plan = many_siblings::add(shape, choices.seed(), plan);
+        upgrades::add(&mut plan, shape, self.max_down, choices);
+        plan
     }
 
     /// Fits the waits of a directed plan to the network.
@@ -89,7 +91,7 @@ impl Pacing {
             Time::Virtual => virtual_servers::draw(shape, self.balanced, choices, origin),
             Time::Lockstep | Time::Real => servers::draw(shape, self.balanced, choices, origin),
         };
-        if has_keys(&plan) {
+        if plan.has_keys() {
             let turn = narrow(choices.seed().unwrap_or(0) % SERVER_WRITES_PER_KEY.len() as u64);
             let least = match plan.workload() {
                 // What a failover has lost shows only if its key is still read afterwards.
@@ -140,7 +142,7 @@ impl Pacing {
     /// The time after which the clients of a new plan begin no further step, however much timeouts have delayed them.
     pub fn time_limit(&self, plan: &Plan) -> Option<Nanos> {
         match self.network {
-            NetworkKind::Namespaces if plan.time == Time::Real => {
+            NetworkKind::Namespaces if plan.time == Time::Real && !plan.is_scenario() => {
                 Some(plan.end_of_faults()? + plan.settle_ns)
             }
             _ => self.steady_for,
@@ -165,7 +167,7 @@ impl Pacing {
 
     /// Keeps this many keys in use, the first ones most, and replaces each after some writes.
     fn rotate_keys(&self, plan: &mut Plan, in_use: u32, choices: &mut impl Choices) {
-        if !has_keys(plan) {
+        if !plan.has_keys() {
             return;
         }
         let limit = self.writes_per_key.unwrap_or(Self::WRITES_PER_KEY);
@@ -198,12 +200,6 @@ impl Pacing {
             at = at + cut + healthy;
         }
     }
-}
-
-fn has_keys(plan: &Plan) -> bool {
-    plan.program
-        .as_ref()
-        .is_none_or(|dialect| with_schema!(dialect.schema(), W, schema => schema.has_keys()))
 }
 
 /// Binds each client to one node, and draws pauses that fill `duration` if nodes respond at once.

@@ -127,7 +127,7 @@ fn draw_faults(
     choices: &mut impl Choices,
 ) -> Vec<Fault> {
     let mut kinds = shape.faults.clone();
-    kinds.retain(|kind| NetworkKind::Namespaces.supports(*kind));
+    kinds.retain(|kind| NetworkKind::Namespaces.supports(*kind) && *kind != FaultName::Upgrade);
     kinds.retain(|kind| shape.nodes > 1 || !kind.needs_peers());
     let order = faults::shuffled(narrow(kinds.len() as u64), choices);
     let mut drawn: Vec<Fault> = Vec::new();

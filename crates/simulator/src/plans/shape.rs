@@ -179,6 +179,22 @@ impl Shape {
         self.recovery.is_some()
     }
 
+    /// Whether its runs are smaller than usual, or have a prescribed load. Plans of another size then have no place among them.
+    pub fn is_restricted(&self) -> bool {
+        self.operations < Self::OPERATIONS
+            || self.clients < Self::CLIENTS
+            || self.keys < Self::KEYS
+            || self.conditions.rate.is_some()
+            || self.conditions.big_values.is_some()
+    }
+
+    /// Whether each client stays at one node, as in Maelstrom.
+    pub(super) fn binds_clients(&self) -> bool {
+        self.program
+            .as_ref()
+            .is_some_and(Dialect::is_maelstrom_workload)
+    }
+
     /// Whether clients send transactions.
     pub fn has_transactions(&self) -> bool {
         super::transactions_of(self.store, self.program.as_ref()).is_some()

@@ -11,7 +11,7 @@ use super::{Plan, PlanStep};
 
 impl Plan {
     /// The plain key at a position.
-    pub(super) fn plain_key(&self, position: usize) -> Key {
+    pub(crate) fn plain_key(&self, position: usize) -> Key {
         let dialect = self.program.as_ref();
         let own = dialect.and_then(
             |dialect| with_schema!(dialect.schema(), W, schema => schema.plain_key(position)),
@@ -20,7 +20,7 @@ impl Plan {
     }
 
     /// The plain value at a position.
-    pub(super) fn plain_value(&self, position: usize) -> Json {
+    pub(crate) fn plain_value(&self, position: usize) -> Json {
         let of_program = self.program.is_some();
         with_workload!(self.workload(), W => W::plain_value(position, of_program))
     }
@@ -38,6 +38,17 @@ impl Plan {
         let value = self.free_value(position);
         self.values.push(value);
         u32::try_from(position).unwrap_or(u32::MAX)
+    }
+
+    /// The plan of a scenario without the clients that use any other key than the one at this position.
+    #[must_use]
+    pub fn of_key(&self, key: u32) -> Self {
+        let mut plan = self.clone();
+        plan.clients
+            .retain(|steps| steps.iter().all(|step| step.keys() == [key]));
+        plan.drop_unused_keys();
+        plan.drop_unused_values();
+        plan
     }
 
     /// Drops the keys that no step uses. If no key is left, adds a plain one.

@@ -56,6 +56,7 @@ pub fn takeover_reads(shape: &Shape, seed: u64) -> Option<Plan> {
                 node,
                 key,
                 act,
+                nowait: false,
             };
             step.map_keys(|_, _| key);
             plan.clients.push(vec![step]);

@@ -13,7 +13,7 @@ pub(super) const MAX_PLAN_KEYS: u32 = 10_000;
 const MAX_KEY_BYTES: usize = 10_000;
 const MAX_VALUE_BYTES: usize = 1_000_000;
 /// The longest time, an hour of virtual time. A longer one is probably a mistake.
-const MAX_TIME_NS: u64 = 3_600_000_000_000;
+pub(crate) const MAX_TIME_NS: u64 = 3_600_000_000_000;
 
 /// The most that a clock may drift, in parts per million.
 const MAX_DRIFT_PPM: u64 = 500_000;
@@ -154,6 +154,12 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
         MAX_TIME_NS,
     )?;
     check("settle_ns".into(), plan.settle_ns.0, 0, MAX_TIME_NS)?;
+    check(
+        "scenario_ns".into(),
+        plan.scenario_ns.unwrap_or_default().0,
+        0,
+        MAX_TIME_NS,
+    )?;
     check(
         "network's longest latency".into(),
         plan.network.longest().0,

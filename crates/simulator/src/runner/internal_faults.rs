@@ -48,7 +48,11 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         for (position, fault) in self.plan.faults.iter().enumerate() {
             if fault.what.name().is_internal() {
                 let alarm = Alarm::InternalFault(index(position));
-                self.simulation.set_alarm(fault.begin_ns, alarm.pack());
+                if self.plan.is_scenario() {
+                    self.agenda.add_alarm(fault.begin_ns, alarm);
+                } else {
+                    self.simulation.set_alarm(fault.begin_ns, alarm.pack());
+                }
                 self.internal.waiting.push(position);
             }
         }

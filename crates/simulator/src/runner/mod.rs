@@ -7,6 +7,7 @@
 //! After the last operation all faults end, the cluster settles, and every key is read once at every node.
 //! These are the final reads. A check of the store's recovery may follow them.
 
+mod agenda;
 mod behaviours;
 mod cost;
 mod final_reads;
@@ -32,6 +33,7 @@ use sibcheck_checkers::{
 use sibcheck_stores::{Change, Load};
 
 use self::{
+    agenda::Agenda,
     final_reads::{FinalReadResults, Round},
     internal_faults::InternalFaults,
 };
@@ -43,8 +45,8 @@ use crate::{
     },
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
-        self, Address, Death, Fault, FaultEffects, FaultKind, Nanos, Purpose, Random, Simulation,
-        SimulationEvent, Traffic,
+        self, Address, Death, Fault, FaultEffects, FaultKind, MessageEffect, Nanos, Purpose,
+        Random, Simulation, SimulationEvent, Traffic,
     },
     workloads::{
         Act, Call, CausalKnowledge, ClientRequest, Clients, Invocation, ReplicaObserver,
@@ -251,6 +253,8 @@ enum Alarm {
     /// The internal fault at this position begins.
     InternalFault(u32),
     DiskErrorEnds,
+    /// The next steps of a scenario may be due.
+    Agenda,
 }
 
 impl Alarm {
@@ -262,6 +266,7 @@ impl Alarm {
             Self::Retry(op) => 3 << 32 | op.0 as u64,
             Self::InternalFault(position) => 4 << 32 | position as u64,
             Self::DiskErrorEnds => 5 << 32,
+            Self::Agenda => 6 << 32,
         }
     }
 
@@ -275,6 +280,7 @@ impl Alarm {
             3 => Self::Retry(OpId(index)),
             4 => Self::InternalFault(index),
             5 => Self::DiskErrorEnds,
+            6 => Self::Agenda,
             _ => Self::Settled,
         }
     }
@@ -328,6 +334,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     /// The operation whose timeout is to be extended, because a node produced output just before it expired.
     extended_timeout: Option<OpId>,
     internal: InternalFaults,
+    /// What a scenario has yet to do.
+    agenda: Agenda,
 }
 
 /// Implements [`CausalKnowledge`] with the simulation's upper bounds on what each node knows of the others.
@@ -368,7 +376,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             capabilities,
             quiet_period: capabilities.quiet_period,
             nodes,
-            simulation: Simulation::new(plan.nodes, &plan.network, &plan.faults),
+            simulation: if plan.is_scenario() {
+                Simulation::unscheduled(plan.nodes, &plan.network, &plan.faults)
+            } else {
+                Simulation::new(plan.nodes, &plan.network, &plan.faults)
+            },
             stage: RunStage::Working,
             clients: Vec::new(),
             client_state,
@@ -403,6 +415,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             cost_at_check: 0,
             extended_timeout: None,
             internal: InternalFaults::default(),
+            agenda: Agenda::of(plan),
         }
     }
 
@@ -467,6 +480,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.add_client(Work::Plan { client, next: 0 });
         }
         self.begin_stage();
+        self.resume_agenda();
     }
 
     fn finish(mut self) -> (RecordedRun<W::Object>, Trace<N::Message>) {
@@ -566,6 +580,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let now = self.simulation.now();
         let backoff = self.backoff();
         let at = match &self.clients[client].work {
+            &Work::Plan { next, .. } if self.plan.is_scenario() => {
+                if self.add_to_agenda(client, next) {
+                    return;
+                }
+                None
+            }
             Work::Plan {
                 client: steps,
                 next,
@@ -613,7 +633,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn end_stage(&mut self) {
         match self.stage {
             // Operations may still be added to the plan, so the run does not continue to the final reads.
-            RunStage::Working if self.until.is_some() => {}
+            RunStage::Working if self.until.is_some() || !self.agenda.is_empty() => {}
             RunStage::Working => {
                 if let Some(end) = self.end_of_server_faults() {
                     return self.simulation.set_alarm(end, Alarm::Settled.pack());
@@ -713,6 +733,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.apply_fault_and_flush(node, NodeFault::ChangeMembers(Change::Join));
             }
             SimulationEvent::Restart(node) => {
+                if self.simulation.is_upgraded(node) {
+                    self.apply_fault(node, NodeFault::Upgrade);
+                }
                 self.nodes.start(node, &mut self.out);
                 self.flush(node);
             }
@@ -732,6 +755,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             Alarm::InternalFault(position) => self.begin_internal_fault(position as usize),
             Alarm::DiskErrorEnds => self.restart_after_error(),
+            Alarm::Agenda => self.take_due_steps(),
             Alarm::Settled if matches!(self.stage, RunStage::Working | RunStage::Recovery) => {
                 self.end_stage();
             }
@@ -780,12 +804,18 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         for output in self.out.drain(..) {
             match output {
                 Output::Send(to, message) => {
-                    self.simulation
-                        .send_or_lose(Address::Node(node), to, message, |lost| {
+                    let has_type = |kind: &str| self.nodes.has_type(&message, kind);
+                    let aimed = self.simulation.fault_for((node, to), has_type);
+                    self.simulation.send_or_lose(
+                        (Address::Node(node), to),
+                        message,
+                        aimed,
+                        |lost| {
                             if let Some(processes) = self.nodes.processes_mut() {
                                 processes.on_loss(lost);
                             }
-                        });
+                        },
+                    );
                 }
                 Output::SetTimer(after, timer) => self.simulation.set_timer(node, after, timer),
             }
@@ -1111,6 +1141,12 @@ fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<his
             FaultKind::DiskLoss { node } => history::FaultKind::DiskLoss(existing(*node)?),
             FaultKind::OldDisk { node, .. } => history::FaultKind::OldDisk(existing(*node)?),
             FaultKind::Stop { node } => history::FaultKind::Stop(existing(*node)?),
+            FaultKind::Upgrade { node } => history::FaultKind::Upgrade(existing(*node)?),
+            FaultKind::Message(fault) => match fault.effect {
+                MessageEffect::Hold => history::FaultKind::Reorder,
+                MessageEffect::Drop => history::FaultKind::Loss,
+                MessageEffect::Duplicate => history::FaultKind::Duplicate,
+            },
             FaultKind::Pause { node } => history::FaultKind::Pause(existing(*node)?),
             FaultKind::Leave { node } | FaultKind::Remove { node } => {
                 history::FaultKind::Leave(existing(*node)?)

@@ -241,10 +241,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Writes a key that no operation has used, and returns the call if it succeeds. An earlier attempt may have left a lock on its own.
     fn write_new_key(&mut self, client: usize, node: u32, write: Act) -> Option<Call> {
         let name = self.unused_key()?;
-        let has_keys =
-            self.plan.program.as_ref().is_none_or(
-                |dialect| with_schema!(dialect.schema(), Own, schema => schema.has_keys()),
-            );
+        let has_keys = self.plan.has_keys();
         // A set or a counter is a single object.
         let key = if has_keys {
             index(self.history.keys.len())

@@ -23,6 +23,8 @@ pub enum Shortfall {
     CrashPoint,
     /// The same for the preemption of threads.
     Preemption,
+    /// The plan has upgrades, but no old program was given.
+    NoOldProgram,
     /// A power loss dropped nothing, since the synced data of its node was not known, for this reason.
     UnknownDurableState(String),
     /// Some lines of a log were not checked against the patterns.
@@ -52,13 +54,14 @@ impl Shortfall {
             Self::Fault(fault) => Some(*fault),
             Self::CrashPoint => Some(FaultName::Crash),
             Self::UnknownDurableState(_) => Some(FaultName::PowerLoss),
+            Self::NoOldProgram => Some(FaultName::Upgrade),
             Self::Preemption | Self::Log(_) => None,
         }
     }
 
     /// Whether its only cause is the lack of virtual time.
     pub const fn is_of_time(&self) -> bool {
-        !matches!(self, Self::UnknownDurableState(_) | Self::Log(_))
+        matches!(self, Self::Fault(_) | Self::CrashPoint | Self::Preemption)
     }
 }
 
@@ -68,6 +71,9 @@ impl fmt::Display for Shortfall {
             Self::Fault(fault) => write!(f, "the fault {} {NEEDS_VIRTUAL_TIME}", fault.name()),
             Self::CrashPoint => write!(f, "a crash at a file operation {NEEDS_VIRTUAL_TIME}"),
             Self::Preemption => write!(f, "the preemption of threads {NEEDS_VIRTUAL_TIME}"),
+            Self::NoOldProgram => {
+                f.write_str("an upgrade needs the old program; give --upgrade-from COMMAND")
+            }
             Self::UnknownDurableState(why) => write!(
                 f,
                 "a power loss dropped no data, since sibcheck lost track of what was synced ({}); \

@@ -90,6 +90,11 @@ impl<M: Clone> Simulation<M> {
         self.nemesis.note_strike(index, self.now);
     }
 
+    /// Whether the upgrade of a node has begun.
+    pub(crate) fn is_upgraded(&self, node: u32) -> bool {
+        self.nodes[node as usize].is_upgraded
+    }
+
     /// How often a node has gone down.
     pub(crate) fn incarnation(&self, node: u32) -> u32 {
         self.nodes[node as usize].incarnation
@@ -115,7 +120,8 @@ impl<M: Clone> Simulation<M> {
 
     /// Postpones the end of a fault whose server is still shutting down, and returns whether it did. A restart would kill it.
     pub(super) fn postpones_restart(&mut self, index: usize) -> bool {
-        let FaultKind::Stop { node } = *self.nemesis.kind(index) else {
+        let (FaultKind::Stop { node } | FaultKind::Upgrade { node }) = *self.nemesis.kind(index)
+        else {
             return false;
         };
         let Some(state) = self.nodes.get_mut(node as usize) else {

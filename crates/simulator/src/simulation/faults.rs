@@ -8,7 +8,7 @@ use strum::VariantArray;
 
 #[cfg(doc)]
 use super::Leadership;
-use super::{Address, Outage};
+use super::{Address, MessageFault, Outage};
 
 /// One scheduled fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,6 +105,14 @@ pub enum FaultKind {
         /// The node's position, from 0.
         node: u32,
     },
+    /// The node shuts down cleanly, and restarts at the end as the program under test. In a plan with this fault, all nodes
+    /// begin as the old program.
+    Upgrade {
+        /// The node's position, from 0.
+        node: u32,
+    },
+    /// The next message of a type between nodes is held, dropped or duplicated.
+    Message(MessageFault),
     /// The node is paused, and then resumes with all messages that arrived meanwhile.
     Pause {
         /// The node's position, from 0.
@@ -300,6 +308,7 @@ impl FaultKind {
             | Self::DiskLoss { node }
             | Self::OldDisk { node, .. }
             | Self::Stop { node }
+            | Self::Upgrade { node }
             | Self::Pause { node }
             | Self::Leave { node }
             | Self::Remove { node }
@@ -308,6 +317,7 @@ impl FaultKind {
             | Self::Corruption { node, .. }
             | Self::Action { node, .. } => vec![*node],
             Self::Partition { cut, .. } => cut.iter().flat_map(|&(from, to)| [from, to]).collect(),
+            Self::Message(fault) => fault.from.into_iter().chain(fault.to).collect(),
             _ => Vec::new(),
         }
     }
@@ -348,14 +358,15 @@ impl FaultKind {
     }
 
     /// Whether this fault takes the node down.
-    pub(super) fn takes_down(&self, node: Address) -> bool {
+    pub fn takes_down(&self, node: Address) -> bool {
         match self {
             Self::Crash { node: down }
             | Self::CrashAtFileOperation { node: down, .. }
             | Self::PowerLoss { node: down, .. }
             | Self::DiskLoss { node: down }
             | Self::OldDisk { node: down, .. }
-            | Self::Stop { node: down } => node == Address::Node(*down),
+            | Self::Stop { node: down }
+            | Self::Upgrade { node: down } => node == Address::Node(*down),
             _ => false,
         }
     }
@@ -384,6 +395,7 @@ impl FaultKind {
             | Self::DiskLoss { node }
             | Self::OldDisk { node, .. }
             | Self::Stop { node }
+            | Self::Upgrade { node }
             | Self::Pause { node }
             | Self::Leave { node }
             | Self::Remove { node }
@@ -391,6 +403,9 @@ impl FaultKind {
             | Self::DiskError { node, .. }
             | Self::Corruption { node, .. }
             | Self::Action { node, .. } => *node = map_node(*node),
+            Self::Message(fault) => {
+                (fault.from, fault.to) = (fault.from.map(&map_node), fault.to.map(&map_node));
+            }
             _ => {}
         }
         Some(mapped)
@@ -418,6 +433,8 @@ impl FaultKind {
             Self::DiskLoss { .. } => FaultName::DiskLoss,
             Self::OldDisk { .. } => FaultName::OldDisk,
             Self::Stop { .. } => FaultName::Stop,
+            Self::Upgrade { .. } => FaultName::Upgrade,
+            Self::Message(fault) => fault.effect.name(),
             Self::Pause { .. } => FaultName::Pause,
             Self::Leave { .. } | Self::Remove { .. } => FaultName::Leave,
             Self::Clock { .. } => FaultName::Clock,

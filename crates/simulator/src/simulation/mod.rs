@@ -5,11 +5,13 @@
 //! A run is a function of its plan: time is a counter, events at the same time come in the order in which they were
 //! scheduled, and randomness is seeded by purpose.
 
+mod cue;
 mod downtime;
 mod faults;
 mod knowledge;
 mod latency;
 mod leader;
+mod message_faults;
 mod moments;
 mod nemesis;
 mod network;
@@ -20,10 +22,12 @@ mod trace;
 
 use std::collections::VecDeque;
 
+pub(crate) use cue::Cue;
 pub use downtime::{FaultRules, Transition};
 pub use faults::{Death, Fault, FaultKind, LeaderFault, Moment, PartitionShape};
 pub use latency::{Distribution, Latency, UnknownDistribution};
 pub use leader::Leadership;
+pub use message_faults::{MessageEffect, MessageFault};
 pub(crate) use moments::FaultPoint;
 pub use nemesis::{AffectedMessage, FaultEffects};
 pub use network::{Link, NetworkPlan, Traffic};
@@ -170,6 +174,7 @@ struct NodeState<M> {
     crashed_by: Option<usize>,
     /// Whether its disk has a fault, at which it may go down by itself.
     has_failing_disk: bool,
+    is_upgraded: bool,
     /// The number of active faults of its clock, and the sum of their drifts in parts per million.
     clock_faults: u32,
     drift_ppm: i64,
@@ -191,6 +196,7 @@ impl<M> Default for NodeState<M> {
             pending_crash: None,
             crashed_by: None,
             has_failing_disk: false,
+            is_upgraded: false,
             clock_faults: 0,
             drift_ppm: 0,
             leave_faults: Vec::new(),
@@ -221,6 +227,8 @@ pub struct Simulation<M> {
     pub(crate) had_several_down: bool,
     /// The fault of a node that stays down.
     lasting_outage: Option<usize>,
+    /// The messages that are held back, each with its fault. `None` if no fault is aimed at a type of message.
+    held: Option<Vec<(usize, ScheduledEvent<M>)>>,
     /// Set by [`Simulation::heal`]: no more faults begin.
     healed: bool,
     /// The message trace, if it is being recorded.
@@ -231,28 +239,19 @@ impl<M: Clone> Simulation<M> {
     /// A simulation at time zero, with all faults scheduled. Faults that name nodes which do not
     /// exist do nothing.
     pub fn new(nodes: u32, network: &NetworkPlan, faults: &[Fault]) -> Self {
-        let mut queue = Queue::default();
-        for (index, fault) in faults.iter().enumerate() {
-            // The runner begins these.
-            if fault.what.name().is_internal() {
-                continue;
-            }
-            if let FaultKind::OldDisk { node, age_ns } = fault.what
-                && node < nodes
-            {
-                let at = fault.begin_ns.0.saturating_sub(age_ns.0);
-                queue.push(Nanos(at), ScheduledEvent::BackUp(node));
-            }
-            queue.push(fault.begin_ns, ScheduledEvent::FaultBegins(index));
-            if !matches!(fault.what, FaultKind::LeaderAt(..)) {
-                let end = fault.end_ns.max(fault.begin_ns);
-                queue.push(end, ScheduledEvent::FaultEnds(index));
-            }
+        let mut simulation = Self::unscheduled(nodes, network, faults);
+        for (at, cue) in Cue::all(nodes, faults) {
+            simulation.schedule(at, cue);
         }
+        simulation
+    }
+
+    /// The same, but its faults wait for [`Simulation::schedule`].
+    pub(crate) fn unscheduled(nodes: u32, network: &NetworkPlan, faults: &[Fault]) -> Self {
         Self {
             now: Nanos::ZERO,
             events: 0,
-            queue,
+            queue: Queue::default(),
             network: Network::new(network, nodes),
             knowledge: Knowledge::new(nodes),
             leadership: Leadership::new(nodes),
@@ -264,6 +263,10 @@ impl<M: Clone> Simulation<M> {
             rules: FaultRules::default(),
             had_several_down: false,
             lasting_outage: None,
+            held: faults
+                .iter()
+                .any(|fault| matches!(fault.what, FaultKind::Message(_)))
+                .then(Vec::new),
             healed: false,
             trace: None,
         }
@@ -351,20 +354,27 @@ impl<M: Clone> Simulation<M> {
 
     /// Sends a message now. The network decides whether, when and how often it arrives.
     pub fn send(&mut self, from: Address, to: Address, message: M) {
-        self.send_or_lose(from, to, message, |_| {});
+        self.send_or_lose((from, to), message, None, |_| {});
     }
 
-    /// Like [`Simulation::send`], and calls `on_loss` if the message is lost at random.
+    /// Like [`Simulation::send`], and calls `on_loss` if the message is lost. `aimed` is the result of
+    /// [`Simulation::fault_for`].
     pub(crate) fn send_or_lose(
         &mut self,
-        from: Address,
-        to: Address,
+        (from, to): (Address, Address),
         message: M,
+        aimed: Option<(usize, MessageEffect)>,
         on_loss: impl FnOnce(&M),
     ) {
         self.note_send(from, to);
         let epoch = self.nemesis.epoch();
-        match self.network.send(self.now, epoch, from, to) {
+        let effect = aimed.map(|(_, effect)| effect);
+        if let Some((index, _)) = aimed {
+            let at = self.now;
+            self.nemesis
+                .attribute_to(index, AffectedMessage { at, from, to });
+        }
+        match self.network.send(self.now, epoch, from, to, effect) {
             SendOutcome::Cut => {
                 self.note_message((Fate::Cut, None), from, to, &message);
                 self.attribute(epoch, from, to, |fault| fault.cuts(from, to));
@@ -394,7 +404,10 @@ impl<M: Clone> Simulation<M> {
                     snapshot: self.take_snapshot(from, to),
                     message,
                 };
-                self.queue.push(first, message);
+                match (aimed, &mut self.held) {
+                    (Some((index, MessageEffect::Hold)), Some(held)) => held.push((index, message)),
+                    _ => self.queue.push(first, message),
+                }
             }
         }
     }
@@ -674,6 +687,15 @@ impl<M: Clone> Simulation<M> {
                 let death = fault.death().unwrap_or(Death::Kill);
                 self.crash_at_file_operation(index, (node, nth, death), begins)
             }
+            FaultKind::Upgrade { node } => {
+                self.nodes.get_mut(node as usize)?.is_upgraded = true;
+                self.nemesis.note_triggered(index);
+                self.stop_or_restart(node, begins, None)
+            }
+            FaultKind::Message(_) => {
+                self.release_held(index);
+                None
+            }
             FaultKind::Pause { node } => self.pause_or_resume(node, begins),
             FaultKind::Remove { node } if begins => self.remove(index, node),
             FaultKind::Leave { node } | FaultKind::Remove { node } => {
@@ -832,7 +854,7 @@ impl<M: Clone> Simulation<M> {
                 return None;
             }
             state.leave_faults.push(index);
-            self.nemesis.note_leave_requested(index);
+            self.nemesis.note_triggered(index);
             return (state.leave_faults.len() == 1).then_some(SimulationEvent::Leave(node));
         }
         let before = state.leave_faults.len();
@@ -856,7 +878,7 @@ impl<M: Clone> Simulation<M> {
             return None;
         };
         self.nodes.get_mut(node as usize)?.leave_faults.push(index);
-        self.nemesis.note_leave_requested(index);
+        self.nemesis.note_triggered(index);
         Some(SimulationEvent::Remove { node, by })
     }
 

@@ -35,7 +35,7 @@ pub struct FaultEffects {
     pub reached_crash_point: bool,
     /// Whether a node used its clock while this fault skewed it.
     pub clock_used: bool,
-    /// Whether a node was requested to leave the cluster, or an internal fault has struck.
+    /// Whether a node was requested to leave the cluster or was upgraded, or an internal fault has struck.
     pub was_triggered: bool,
     /// The number of unsynced records that a crash lost, of unsynced files that a power loss rolled back, or of both
     /// that are newer than a restored backup. `None` where that is not known, and for other faults.
@@ -190,8 +190,8 @@ impl Nemesis {
         fault.what.death()
     }
 
-    /// Records that a fault made a node leave the cluster.
-    pub(super) fn note_leave_requested(&mut self, index: usize) {
+    /// Records that a fault made a node leave the cluster, or upgraded it.
+    pub(super) fn note_triggered(&mut self, index: usize) {
         self.faults[index].record.was_triggered = true;
     }
 
@@ -230,6 +230,18 @@ impl Nemesis {
                 }
             }
         }
+    }
+
+    /// Whether a fault has affected a message. O(1).
+    pub(super) fn has_affected_message(&self, index: usize) -> bool {
+        self.faults[index].record.messages > 0
+    }
+
+    /// Attributes an effect on a message to one fault. O(1).
+    pub(super) fn attribute_to(&mut self, index: usize, message: AffectedMessage) {
+        let record = &mut self.faults[index].record;
+        record.messages += 1;
+        record.first.push(message);
     }
 
     /// Attributes unsynced data that a node lost to the active faults of this kind that killed it. O(faults).

@@ -11,7 +11,7 @@ use sibcheck_base::{
     time::Nanos,
 };
 
-use super::{Address, faults::FaultKind, latency::Latency, nemesis::Epoch};
+use super::{Address, MessageEffect, faults::FaultKind, latency::Latency, nemesis::Epoch};
 
 /// The network of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +36,20 @@ pub struct NetworkPlan {
     /// earlier messages, and removing one request from a plan gives a very different run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub steady: bool,
+}
+
+impl NetworkPlan {
+    /// A network on which all messages of clients take one time, and all between nodes another.
+    pub const fn constant(seed: u64, of_clients: Nanos, of_nodes: Nanos) -> Self {
+        Self {
+            seed,
+            client_latency: Latency::Constant { ns: of_clients },
+            node_latency: Latency::Constant { ns: of_nodes },
+            links: Vec::new(),
+            together_ns: Nanos::ZERO,
+            steady: false,
+        }
+    }
 }
 
 #[expect(
@@ -287,6 +301,8 @@ impl Network {
             | FaultKind::DiskLoss { .. }
             | FaultKind::OldDisk { .. }
             | FaultKind::Stop { .. }
+            | FaultKind::Upgrade { .. }
+            | FaultKind::Message(_)
             | FaultKind::Pause { .. }
             | FaultKind::Leave { .. }
             | FaultKind::Remove { .. }
@@ -309,13 +325,14 @@ impl Network {
         }
     }
 
-    /// Sends a message at time `now` in this epoch, and decides when its copies arrive.
+    /// Sends a message at time `now` in this epoch, and decides when its copies arrive. An `effect` is certain.
     pub(super) fn send(
         &mut self,
         now: Nanos,
         epoch: Epoch,
         from: Address,
         to: Address,
+        effect: Option<MessageEffect>,
     ) -> SendOutcome {
         self.traffic.sent += 1;
         if let Some(seeder) = &mut self.seeder {
@@ -337,7 +354,7 @@ impl Network {
             (Address::Node(_), Address::Node(_)) => (self.loss_ppm, self.duplication_ppm),
             _ => (self.client_loss_ppm, 0),
         };
-        if self.loss.chance_ppm(loss_ppm) {
+        if self.loss.chance_ppm(loss_ppm) || effect == Some(MessageEffect::Drop) {
             self.traffic.lost += 1;
             return SendOutcome::Lost;
         }
@@ -360,7 +377,8 @@ impl Network {
             )
         };
         let first = at(self.draw_arrival_time(now, link, latency));
-        let duplicated = self.duplication.chance_ppm(duplication_ppm);
+        let duplicated = self.duplication.chance_ppm(duplication_ppm)
+            || effect == Some(MessageEffect::Duplicate);
         let second = duplicated.then(|| at(self.draw_arrival_time(now, link, latency)));
         let tag = self.next_tag(link, epoch, duplicated);
         SendOutcome::InFlight { first, second, tag }
@@ -488,7 +506,7 @@ mod tests {
             from: Address,
             to: Address,
         ) -> Option<(Nanos, Option<Nanos>)> {
-            match self.send(Nanos(at), Epoch::default(), from, to) {
+            match self.send(Nanos(at), Epoch::default(), from, to, None) {
                 SendOutcome::InFlight { first, second, .. } => Some((first, second)),
                 _ => None,
             }

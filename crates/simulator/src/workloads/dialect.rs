@@ -337,6 +337,16 @@ impl Dialect {
         !matches!(self.model(), Some(Model::Echo | Model::UniqueIds))
     }
 
+    /// Whether clients use several keys. If not, there is a single object.
+    pub fn has_keys(&self) -> bool {
+        with_schema!(self.schema(), W, schema => schema.has_keys())
+    }
+
+    /// Whether it has requests to leave and to join.
+    pub fn has_membership(&self) -> bool {
+        with_schema!(self.schema(), W, schema => schema.members().is_some())
+    }
+
     /// Whether clients retry a write after a timeout, which its sequence number makes safe.
     pub fn retries_writes(&self) -> bool {
         matches!(self.schema(), AnySchema::Registers(schema) if schema.write.request.has(Placeholder::Sequence))

@@ -2,7 +2,9 @@
 //! change nothing.
 
 use super::*;
+use crate::{cluster::OperationOf, session::Playable};
 use sibcheck_checkers::Outcome;
+use sibcheck_simulator::scenario::{Command, Step};
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
     plans::Plan,
@@ -16,39 +18,40 @@ fn begun(store: &str, nodes: u32) -> Play {
     Play::new(store.parse().unwrap(), nodes, 3).unwrap()
 }
 
-fn put(value: &str) -> What {
-    What::Put {
-        value: value.to_owned(),
-        blind: false,
+/// Takes the step of a line, and returns the operations of its request.
+fn take(play: &mut Play, line: &str) -> Result<Vec<OperationOf<Dynamo<TaggedValue>>>, Refusal> {
+    let nodes = play.node_names();
+    match <Dynamo<TaggedValue>>::grammar(&nodes).read(line).unwrap() {
+        Some(Command::Step(Step::Request(request))) => Ok(play.request("a", &request)?.operations),
+        Some(Command::Step(Step::Change(change))) => play.change(&change).map(|()| Vec::new()),
+        other => panic!("{other:?}"),
     }
 }
 
 /// Takes a random step, which may be refused.
 fn step(play: &mut Play, choices: &mut SeededChoices) {
     let mut below = |bound: u64| choices.below(Purpose::Operations, bound);
-    let node = u32::try_from(below(play.nodes().into())).unwrap();
-    let value = format!("v{}", below(1_000));
-    let client = format!("c-{}", below(3));
-    let key = format!("k{}", below(2));
-    let via = (below(2) == 0).then_some(node);
-    let blind = below(4) == 0;
-    let what = match below(8) {
-        0 | 1 => What::Get,
-        2 => What::Delete { blind },
-        3 => What::Resolve { value },
-        _ => What::Put { value, blind },
+    let node = 1 + below(play.nodes().into());
+    let (value, client, key) = (below(1_000), below(3), below(2));
+    let via = if below(2) == 0 {
+        format!("via n{node}")
+    } else {
+        String::new()
+    };
+    let blind = if below(4) == 0 { "blind" } else { "" };
+    let request = match below(8) {
+        0 | 1 => format!("get k{key}"),
+        2 => format!("delete k{key} {blind}"),
+        3 => format!("resolve k{key} v{value}"),
+        _ => format!("put k{key} v{value} {blind}"),
     };
     match below(12) {
-        0 => drop(play.kill(node)),
-        1 => drop(play.restart(node)),
-        2 => {
-            let others = (0..play.nodes()).filter(|other| *other != node);
-            let groups = vec![vec![node], others.collect()];
-            play.partition(groups).unwrap();
-        }
-        3 => drop(play.heal()),
+        0 => drop(take(play, &format!("kill n{node}"))),
+        1 => drop(take(play, &format!("restart n{node}"))),
+        2 => drop(take(play, &format!("partition n{node}")).unwrap()),
+        3 => drop(take(play, "heal")),
         4 => play.pass(Nanos::from_millis(below(100))).unwrap(),
-        _ => drop(play.request(&client, &key, via, &what).unwrap()),
+        _ => drop(take(play, &format!("{request} {via} as c-{client}")).unwrap()),
     }
 }
 
@@ -87,43 +90,36 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
 #[test]
 fn a_client_knows_what_it_was_answered() {
     let mut play = begun("dynamo", 3);
-    let mut request = |client: &str, what: &What| play.request(client, "k", None, what).unwrap();
-    let siblings = |result: &RequestResult| match &result.operations[0].action {
+    let mut request = |line: &str| take(&mut play, line).unwrap();
+    let siblings = |operations: Vec<SiblingOperation>| match &operations[0].action {
         history::Action::Read(read) => read.siblings.len(),
         history::Action::Write(_) => 0,
     };
-    request("a", &put("1"));
-    request("a", &put("2"));
-    assert_eq!(siblings(&request("b", &What::Get)), 1);
+    request("put k 1");
+    request("put k 2");
+    assert_eq!(siblings(request("get k as b")), 1);
     // Each write replaces what its client has seen, but not the concurrent write of the other one.
-    request("a", &put("3"));
-    request("b", &put("4"));
-    assert_eq!(siblings(&request("c", &What::Get)), 2);
-    let resolve = What::Resolve {
-        value: "5".to_owned(),
-    };
-    assert_eq!(request("c", &resolve).operations.len(), 2);
-    assert_eq!(siblings(&request("a", &What::Get)), 1);
-    let blind = What::Put {
-        value: "6".to_owned(),
-        blind: true,
-    };
-    request("a", &blind);
-    assert_eq!(siblings(&request("a", &What::Get)), 2);
+    request("put k 3");
+    request("put k 4 as b");
+    assert_eq!(siblings(request("get k as c")), 2);
+    assert_eq!(request("resolve k 5 as c").len(), 2);
+    assert_eq!(siblings(request("get k")), 1);
+    request("put k 6 blind");
+    assert_eq!(siblings(request("get k")), 2);
 }
 
 #[test]
 fn what_cannot_be_done_changes_nothing() {
     let mut play = begun("dynamo", 3);
-    play.kill(1).unwrap();
+    take(&mut play, "kill n2").unwrap();
     let before = (play.plan.clone(), play.now());
     let long = "x".repeat(20_000);
     for refused in [
-        play.kill(1).err(),
-        play.restart(0).err(),
-        play.heal().err(),
+        take(&mut play, "kill n2").err(),
+        take(&mut play, "restart n1").err(),
+        take(&mut play, "heal").err(),
         play.pass(Nanos::from_millis(600_001)).err(),
-        play.request("a", &long, None, &What::Get).err(),
+        take(&mut play, &format!("get {long}")).err(),
         play.plan().err(),
         play.check().err(),
     ] {
@@ -136,9 +132,9 @@ fn what_cannot_be_done_changes_nothing() {
 #[test]
 fn what_happened_after_the_last_answer_is_part_of_the_plan() {
     let mut play = begun("dynamo", 3);
-    play.request("a", "k", None, &put("1")).unwrap();
+    take(&mut play, "put k 1").unwrap();
     assert_eq!(play.plan().unwrap().operations(), 1);
-    play.kill(2).unwrap();
+    take(&mut play, "kill n3").unwrap();
     play.pass(Nanos::from_millis(20)).unwrap();
     assert_eq!(play.plan().unwrap().operations(), 2);
     let run = play.check().unwrap();

@@ -2,12 +2,9 @@
 
 use sibcheck_simulator::{
     nodes::SimulatedRegionNode,
-    plans::{self, Plan, Time},
+    plans::{self, Time},
     simulation::Nanos,
-    workloads::{
-        Registers,
-        registers::{Act, Expectation},
-    },
+    workloads::{Registers, registers::Act},
 };
 use sibcheck_stores::{
     Base, Store,
@@ -16,7 +13,7 @@ use sibcheck_stores::{
 };
 
 use crate::{
-    cluster::{ObjectOf, RequestResult, Steppable, SteppedCluster, Trouble, between, blank, value},
+    cluster::{Steppable, SteppedCluster, between, blank},
     refusal::Refusal,
 };
 
@@ -29,26 +26,6 @@ const CLIENT_TIMEOUT: Nanos = Nanos::from_millis(600);
 /// The time in which the healed cluster finds a leader before everything is checked.
 const TO_SETTLE: Nanos = Nanos::from_millis(1_000);
 
-/// The kind of a client's request.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
-    /// Writes a value.
-    Write(String),
-    /// Reads the value.
-    Read,
-    /// Writes a value if the key has the expected one.
-    Cas {
-        /// The expected value.
-        from: String,
-        /// The new value.
-        to: String,
-    },
-    /// Deletes the key.
-    Delete,
-    /// Writes 1, 2 and so on up to this number, one after the other, until one fails. The client has to wait.
-    Fill(u64),
-}
-
 impl Steppable for SimulatedRegionNode {
     type Workload = Registers;
 
@@ -56,8 +33,7 @@ impl Steppable for SimulatedRegionNode {
 
     /// The first node that is up, and does not stand still.
     fn usual_node(play: &Play, _: &str) -> u32 {
-        let mut nodes = 0..play.nodes();
-        nodes.find(|node| play.is_awake(*node)).unwrap_or(0)
+        play.plan.first_running()
     }
 }
 
@@ -81,7 +57,7 @@ impl SteppedCluster<SimulatedRegionNode> {
 
     /// Whether a node is up and does not stand still.
     pub fn is_awake(&self, node: u32) -> bool {
-        !self.is_down(node) && !self.is_in(Trouble::Paused, node)
+        !self.is_down(node) && !self.is_paused(node)
     }
 
     /// What each node knows of the log and of a key, `None` for a node that is down.
@@ -96,49 +72,6 @@ impl SteppedCluster<SimulatedRegionNode> {
         let leaders = leaders.filter(|(found, _)| found.role == NodeRole::Leader);
         Some(leaders.max_by_key(|(found, _)| found.term)?.1)
     }
-
-    /// Sends a client's request. Lets time pass until the answer or the timeout if the client `waits`; otherwise the
-    /// answer is among the operations later. Costs two runs.
-    ///
-    /// # Errors
-    ///
-    /// When the client still waits for another answer, or the request would make the plan invalid.
-    pub fn request(
-        &mut self,
-        client: &str,
-        key: &str,
-        via: Option<u32>,
-        (what, waits): (&What, bool),
-    ) -> Result<RequestResult<ObjectOf<SimulatedRegionNode>>, Refusal> {
-        let waits = waits || matches!(what, What::Fill(_));
-        self.send(client, key, via, waits, |plan| acts(plan, what))
-    }
-
-    /// The operations whose clients wait for an answer, by position.
-    pub(super) fn open(&self) -> Vec<usize> {
-        let all = self.operations().iter().enumerate();
-        let open = all.filter(|(_, operation)| self.is_open(operation));
-        open.map(|(position, _)| position).collect()
-    }
-}
-
-/// The plan's actions for a request. Adds its values to the plan.
-fn acts(plan: &mut Plan, what: &What) -> Vec<Act> {
-    vec![match what {
-        What::Write(text) => Act::Write {
-            value: value(plan, text),
-        },
-        What::Read => Act::Read,
-        What::Cas { from, to } => Act::Cas {
-            from: Expectation::Value(value(plan, from)),
-            value: value(plan, to),
-        },
-        What::Delete => Act::Delete,
-        What::Fill(count) => {
-            let values = (1..=*count).map(|number| value(plan, &number.to_string()));
-            return values.map(|value| Act::Write { value }).collect();
-        }
-    }]
 }
 
 #[cfg(test)]

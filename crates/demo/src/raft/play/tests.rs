@@ -2,7 +2,9 @@
 //! refused steps change nothing.
 
 use super::*;
+use crate::{cluster::OperationOf, session::Playable};
 use sibcheck_checkers::{Outcome, history::Status};
+use sibcheck_simulator::scenario::{Command, Step};
 use sibcheck_simulator::{
     choices::{Choices, SeededChoices},
     nodes::SimulatedRegionNode,
@@ -16,40 +18,45 @@ fn begun(store: &str, nodes: u32) -> Play {
     Play::new(store.parse().unwrap(), nodes, 3).unwrap()
 }
 
-fn write(value: &str) -> What {
-    What::Write(value.to_owned())
+/// Takes the step of a line, and returns the operations of its request.
+fn take(play: &mut Play, line: &str) -> Result<Vec<OperationOf<SimulatedRegionNode>>, Refusal> {
+    let nodes = play.node_names();
+    match <SimulatedRegionNode>::grammar(&nodes).read(line).unwrap() {
+        Some(Command::Step(Step::Request(request))) => Ok(play.request("a", &request)?.operations),
+        Some(Command::Step(Step::Change(change))) => play.change(&change).map(|()| Vec::new()),
+        other => panic!("{other:?}"),
+    }
 }
 
 /// Takes a random step, which may be refused.
 fn step(play: &mut Play, choices: &mut SeededChoices) {
     let mut below = |bound: u64| choices.below(Purpose::Operations, bound);
-    let node = u32::try_from(below(play.nodes().into())).unwrap();
-    let from = below(3).to_string();
-    let to = below(3).to_string();
-    let client = format!("c-{}", below(3));
-    let key = format!("k{}", below(2));
-    let via = (below(2) == 0).then_some(node);
-    let what = match below(8) {
-        0 | 1 => What::Read,
-        2 => What::Delete,
-        3 => What::Fill(below(5) + 1),
-        4 | 5 => What::Cas { from, to },
-        _ => What::Write(to),
+    let node = 1 + below(play.nodes().into());
+    let (from, to, client, key) = (below(3), below(3), below(3), below(2));
+    let via = if below(2) == 0 {
+        format!("via n{node}")
+    } else {
+        String::new()
     };
-    match below(14) {
-        0 => drop(play.kill(node)),
-        1 => drop(play.restart(node)),
-        2 => drop(play.pause(node)),
-        3 => drop(play.resume(node)),
-        4 => {
-            let others = (0..play.nodes()).filter(|other| *other != node);
-            let groups = vec![vec![node], others.collect()];
-            play.partition(groups).unwrap();
-        }
-        5 => drop(play.heal()),
-        6 | 7 => play.pass(Nanos::from_millis(below(300))).unwrap(),
-        _ => drop(play.request(&client, &key, via, (&what, below(3) > 0))),
-    }
+    let nowait = if below(3) == 0 { "nowait" } else { "" };
+    let request = match below(8) {
+        0 | 1 => format!("read k{key} {nowait}"),
+        2 => format!("delete k{key} {nowait}"),
+        3 => format!("fill k{key} {}", below(5) + 1),
+        4 | 5 => format!("cas k{key} {from} {to} {nowait}"),
+        _ => format!("write k{key} {to} {nowait}"),
+    };
+    let line = match below(14) {
+        0 => format!("kill n{node}"),
+        1 => format!("restart n{node}"),
+        2 => format!("pause n{node}"),
+        3 => format!("resume n{node}"),
+        4 => format!("partition n{node}"),
+        5 => "heal".to_owned(),
+        6 | 7 => return play.pass(Nanos::from_millis(below(300))).unwrap(),
+        _ => format!("{request} {via} as c-{client}"),
+    };
+    drop(take(play, &line));
 }
 
 #[test]
@@ -71,8 +78,7 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
         }
         // Then nobody waits for an answer any more.
         play.pass(play.timeout()).unwrap();
-        play.request("last", "k0", None, (&What::Read, true))
-            .unwrap();
+        take(&mut play, "read k0 as last").unwrap();
         let mut saved = Vec::new();
         play.plan().unwrap().write(&mut saved).unwrap();
         let read = Plan::read(std::str::from_utf8(&saved).unwrap()).unwrap();
@@ -95,31 +101,31 @@ fn what_was_played_stays_as_it_was_and_is_what_the_plan_runs() {
 #[test]
 fn a_client_that_does_not_wait_gets_its_answer_later() {
     let mut play = begun("raft", 3);
-    let result = play.request("a", "k", None, (&write("1"), false)).unwrap();
-    assert!(result.operations.is_empty());
+    let result = take(&mut play, "write k 1 nowait").unwrap();
+    assert!(result.is_empty());
     assert_eq!(play.open(), [0]);
-    let again = play.request("a", "k", None, (&What::Read, true));
+    let again = take(&mut play, "read k");
     assert!(matches!(again, Err(Refusal::Waits(_))));
     play.pass(Nanos::from_millis(500)).unwrap();
     assert_eq!(play.open(), [0; 0]);
     assert_eq!(play.operations()[0].status, Status::Ok);
-    play.request("a", "k", None, (&What::Read, true)).unwrap();
+    take(&mut play, "read k").unwrap();
 }
 
 #[test]
 fn what_cannot_be_done_changes_nothing() {
     let mut play = begun("raft", 3);
-    play.kill(1).unwrap();
-    play.pause(2).unwrap();
+    take(&mut play, "kill n2").unwrap();
+    take(&mut play, "pause n3").unwrap();
     let before = (play.plan.clone(), play.now());
     for refused in [
-        play.kill(1).err(),
-        play.kill(2).err(),
-        play.pause(1).err(),
-        play.pause(2).err(),
-        play.restart(0).err(),
-        play.resume(0).err(),
-        play.heal().err(),
+        take(&mut play, "kill n2").err(),
+        take(&mut play, "kill n3").err(),
+        take(&mut play, "pause n2").err(),
+        take(&mut play, "pause n3").err(),
+        take(&mut play, "restart n1").err(),
+        take(&mut play, "resume n1").err(),
+        take(&mut play, "heal").err(),
         play.plan().err(),
     ] {
         refused.unwrap();

@@ -70,6 +70,7 @@ struct StoredPlan<A, K = Vec<Key>, V = Vec<Json>> {
     timeout_ns: Nanos,
     anti_entropy_ns: Nanos,
     settle_ns: Nanos,
+    scenario_ns: Option<Nanos>,
     clients: Vec<Vec<PlanStep<A>>>,
     faults: Vec<Fault>,
     expect: Option<ExpectedVerdict>,
@@ -258,6 +259,7 @@ impl<A, K, V> StoredPlan<A, K, V> {
             node: step.node,
             key: step.key,
             act: convert(step.act),
+            nowait: step.nowait,
         };
         let steps = |steps: Vec<PlanStep<A>>| steps.into_iter().map(step).collect();
         let mut plan = Plan {
@@ -276,6 +278,7 @@ impl<A, K, V> StoredPlan<A, K, V> {
             timeout_ns: self.timeout_ns,
             anti_entropy_ns: self.anti_entropy_ns,
             settle_ns: self.settle_ns,
+            scenario_ns: self.scenario_ns,
             clients: self.clients.into_iter().map(steps).collect(),
             faults: self.faults,
             expect: self.expect,
@@ -345,10 +348,7 @@ fn position(index: usize) -> u32 {
 
 /// The setup that a plan of version 1 to 4 has by its version and its origin.
 fn implied_setup(plan: &Plan, version: u32) -> Setup {
-    #[cfg(feature = "programs")]
     let words = shell_words::split(&plan.origin).unwrap_or_default();
-    #[cfg(not(feature = "programs"))]
-    let words = Vec::<String>::new();
     let value = |flag: &str| words.iter().skip_while(|word| *word != flag).nth(1);
     let has_namespaces = plan.origin.ends_with(super::servers::FLAG)
         || value("--network").is_some_and(|kind| kind == "namespaces");

@@ -34,10 +34,7 @@ use std::{
     hash::{DefaultHasher, Hasher},
 };
 
-use crate::{
-    simulation::{Nanos, Purpose, Random},
-    workloads::Dialect,
-};
+use crate::simulation::{Nanos, Purpose, Random};
 
 use self::{
     faults::FaultEdit,
@@ -137,6 +134,29 @@ const SERVER_STAGES: [ShrinkStage; 7] = [
             return Vec::new();
         }
         all(operations::cuts(&shrinker.script), Edit::Operations)
+    },
+];
+
+/// The stages for a scenario. They change only what its steps can say, so it stays one.
+const SCENARIO_STAGES: [ShrinkStage; 6] = [
+    |shrinker| {
+        (0..shrinker.sighting.suspects.len())
+            .map(|which| Edit::Suspects(which, None))
+            .collect()
+    },
+    |shrinker| all(faults::cuts(&shrinker.script), Edit::Faults),
+    large_cuts,
+    |shrinker| all(operations::cuts(&shrinker.script), Edit::Operations),
+    |shrinker| {
+        (0..shrinker.best.faults.len())
+            .map(|at| Edit::Faults(FaultEdit::Gentler(at)))
+            .collect()
+    },
+    |shrinker| {
+        all(
+            operations::plainer_names(&shrinker.script),
+            Edit::Operations,
+        )
     },
 ];
 
@@ -318,6 +338,7 @@ impl Shrinker {
             candidate: None,
             seen: BTreeSet::from([digest(&failing)]),
             stages: match network {
+                _ if failing.is_scenario() => &SCENARIO_STAGES,
                 NetworkKind::Simulated => &STAGES,
                 NetworkKind::Namespaces => &SERVER_STAGES,
             },
@@ -364,7 +385,7 @@ impl Shrinker {
                 self.next = 0;
             }
         }
-        if self.network == NetworkKind::Namespaces {
+        if self.network == NetworkKind::Namespaces || self.best.is_scenario() {
             return None;
         }
         let mut repetitions = 0;
@@ -419,7 +440,9 @@ impl Shrinker {
     /// Proposes a plan, if it was not proposed before and a correct store can pass it.
     fn propose_if_new(&mut self, plan: Plan) -> bool {
         let is_permitted = !loses_too_many_disks(&plan, &self.best)
-            && (binds_clients(&plan) || !binds_clients(&self.best));
+            && moving_clients(&plan) <= moving_clients(&self.best)
+            // A smaller cluster may not survive an upgrade at all.
+            && (plan.nodes == self.best.nodes || !plan.has_upgrades());
         let new = is_permitted && self.seen.insert(digest(&plan));
         self.candidate = new.then_some(plan);
         new
@@ -437,11 +460,13 @@ impl Shrinker {
     }
 }
 
-/// Whether it is a plan of a Maelstrom workload in which each client stays at one node. Such programs may rely on that.
-fn binds_clients(plan: &Plan) -> bool {
-    let stays = |steps: &Vec<PlanStep>| steps.windows(2).all(|two| two[0].node == two[1].node);
-    let dialect = plan.program.as_ref();
-    dialect.is_some_and(Dialect::is_maelstrom_workload) && plan.clients.iter().all(stays)
+/// The number of a plan's clients that move between nodes although they should stay.
+fn moving_clients(plan: &Plan) -> usize {
+    let moves = |steps: &&Vec<PlanStep>| steps.windows(2).any(|two| two[0].node != two[1].node);
+    plan.clients
+        .iter()
+        .filter(|steps| plan.binds_clients() && moves(steps))
+        .count()
 }
 
 /// A digest of everything that shrinking changes. A collision only means that one plan is not

@@ -79,20 +79,27 @@ fn legs(act: Act) -> u64 {
 impl TimedScript {
     /// Converts a plan into a script. O(steps × log steps).
     pub(super) fn new(plan: &Plan, sighting: &ShrinkHints) -> Self {
-        let leg = Nanos(plan.network.client_latency.round_trip().0 / 2);
+        // On the clock of a scenario, operations take no time.
+        let (leg, times) = if plan.is_scenario() {
+            (Nanos::ZERO, &BTreeMap::new())
+        } else {
+            (
+                Nanos(plan.network.client_latency.round_trip().0 / 2),
+                &sighting.times,
+            )
+        };
         let mut lines = Vec::with_capacity(plan.clients.iter().map(Vec::len).sum());
         for (client, steps) in plan.clients.iter().enumerate() {
             let mut free = Nanos::ZERO;
             for (position, step) in steps.iter().enumerate() {
                 let origin = (client, position);
-                let (at, until) = sighting.times.get(&origin).copied().unwrap_or_else(|| {
+                let (at, until) = times.get(&origin).copied().unwrap_or_else(|| {
                     let at = free + step.think_ns;
                     (at, at + leg.times(legs(step.act)))
                 });
                 // A client that retries is busy beyond its timeout. If that time were taken for a pause,
                 // each edit would lengthen the plan.
-                let next = sighting
-                    .times
+                let next = times
                     .get(&(client, position + 1))
                     .zip(steps.get(position + 1));
                 let until = next.map_or(until, |((began, _), next)| {

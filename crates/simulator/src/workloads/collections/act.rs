@@ -139,6 +139,11 @@ impl Act {
         self.txn.iter().any(|(verb, _)| verb == Verb::Gc)
     }
 
+    /// Its micro-operations.
+    pub(crate) fn micro_operations(self) -> impl Iterator<Item = (Verb, u16)> {
+        self.txn.iter()
+    }
+
     /// The keys of its micro-operations.
     pub(crate) fn keys(self) -> impl Iterator<Item = u32> {
         self.txn.iter().map(|(_, key)| key.into())

@@ -36,10 +36,10 @@ pub(super) const PN_COUNTER: Spec = Spec {
     ..G_COUNTER
 };
 
-/// Negates even numbers.
-fn signed(value: &Json) -> Json {
+/// Negates even numbers. That turns a value of a plan into the number that is added, and back.
+pub(crate) fn signed(value: &Json) -> Json {
     match value.as_i64() {
-        Some(number) if number % 2 == 0 => (-number).into(),
+        Some(number) if number % 2 == 0 => number.wrapping_neg().into(),
         _ => value.clone(),
     }
 }

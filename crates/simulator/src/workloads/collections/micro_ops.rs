@@ -11,13 +11,17 @@ pub const MAX_TXN_LENGTH: u8 = 16;
 
 /// What a micro-operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Verb {
+pub enum Verb {
+    /// Reads the key.
     #[serde(rename = "r")]
     Read,
+    /// Writes it.
     #[serde(rename = "w")]
     Write,
+    /// Appends to its list.
     #[serde(rename = "append")]
     Append,
+    /// Deletes it.
     #[serde(rename = "delete")]
     Delete,
     /// Lists the regions, and splits one at the key. Like `Gc`, it stands alone.

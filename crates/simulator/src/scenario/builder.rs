@@ -1,0 +1,245 @@
+//! Builds the plan of a scenario, step by step.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value as Json;
+use sibcheck_checkers::collections::Model;
+use sibcheck_clocks::Actor;
+
+use super::{
+    faults::OPEN,
+    step::{Operation, Request, Step, StepError, wrong},
+};
+use crate::{
+    plans::{LONG_TIMEOUT, Plan, PlanStep, Shape, Time, are_distinguished, directed::start_time},
+    simulation::{FaultName, Nanos, NetworkPlan},
+    workloads::{Dialect, WorkloadName, collections::signed},
+};
+
+/// The time from the end of a step to the next one.
+const PAUSE: Nanos = Nanos::from_micros(1);
+
+/// The latency of clients. It is below that between nodes, so a step after a write can come before its replication.
+const CLIENT_LATENCY: Nanos = Nanos::from_micros(100);
+const NODE_LATENCY: Nanos = Nanos::from_millis(1);
+
+/// The client that sends requests until another one is chosen.
+const FIRST_CLIENT: &str = "alice";
+
+/// The network of scenarios.
+pub(super) const fn network(seed: u64) -> NetworkPlan {
+    NetworkPlan::constant(seed, CLIENT_LATENCY, NODE_LATENCY)
+}
+
+/// A plan, and the state of its scenario after the steps so far.
+pub(super) struct Builder<'a> {
+    pub(super) plan: Plan,
+    nodes: &'a [Actor],
+    is_in_real_time: bool,
+    /// The time of the latest step.
+    now: Nanos,
+    current_client: String,
+    /// The position of each client and the time of its latest step, by its name and, if it is bound to one, its node.
+    clients: BTreeMap<(String, Option<u32>), (usize, Nanos)>,
+    /// The keys and values of the writes, if only its value tells a write from others.
+    written: Option<BTreeSet<(u32, u32)>>,
+}
+
+impl<'a> Builder<'a> {
+    /// Begins a scenario, whose first step waits until the nodes have most likely elected a leader.
+    pub(super) fn new(shape: &Shape, nodes: &'a [Actor], seed: u64) -> Self {
+        let mut plan = Plan::blank(shape, network(seed), String::new());
+        let is_in_real_time = plan.time == Time::Real;
+        if is_in_real_time {
+            plan.time = Time::Lockstep;
+        }
+        if shape.has_leader() {
+            // A request has to outlast an election, and heartbeats make longer waits expensive.
+            plan.timeout_ns = start_time(shape);
+            plan.settle_ns = plan.settle_ns + start_time(shape);
+        } else if shape.store.is_none() {
+            plan.timeout_ns = plan.timeout_ns.max(LONG_TIMEOUT);
+        }
+        let needs_unique_values = plan.workload() == WorkloadName::Siblings
+            && plan
+                .program
+                .as_ref()
+                .is_some_and(|dialect| !are_distinguished(dialect));
+        Self {
+            plan,
+            nodes,
+            is_in_real_time,
+            now: start_time(shape),
+            current_client: FIRST_CLIENT.to_owned(),
+            clients: BTreeMap::new(),
+            written: needs_unique_values.then(BTreeSet::new),
+        }
+    }
+
+    pub(super) fn has_keys(&self) -> bool {
+        self.plan.has_keys()
+    }
+
+    /// The number of faults so far.
+    pub(super) const fn faults(&self) -> usize {
+        self.plan.faults.len()
+    }
+
+    /// Adds a step.
+    pub(super) fn add(&mut self, step: &Step) -> Result<(), StepError> {
+        match step {
+            Step::Request(request) => self.send_together(std::slice::from_ref(request))?,
+            Step::As(name) => self.current_client.clone_from(name),
+            Step::Wait(millis) => self.wait(Nanos::from_millis(*millis)),
+            Step::Change(change) => {
+                self.wait(PAUSE);
+                let known = self.faults();
+                self.plan.change(change, self.now, self.nodes)?;
+                for fault in &self.plan.faults[known..] {
+                    self.require_support(fault.what.name())?;
+                }
+            }
+        }
+        if self.now + PAUSE >= OPEN {
+            return wrong("a scenario may last an hour: shorten its steps");
+        }
+        Ok(())
+    }
+
+    /// Lets time pass.
+    pub(super) fn wait(&mut self, span: Nanos) {
+        self.now = self.now + span;
+    }
+
+    fn require_support(&self, fault: FaultName) -> Result<(), StepError> {
+        let is_program = self.plan.store.is_none();
+        if !is_program && fault.is_of_programs() {
+            return wrong(format!(
+                "the fault {} needs a program: give --bin COMMAND",
+                fault.name()
+            ));
+        }
+        if is_program
+            && fault == FaultName::Leave
+            && !self
+                .plan
+                .program
+                .as_ref()
+                .is_some_and(Dialect::has_membership)
+        {
+            return wrong("the dialect has no request to leave: leave this step out");
+        }
+        Ok(())
+    }
+
+    /// Adds requests of different clients that begin at the same time.
+    pub(super) fn send_together(&mut self, requests: &[Request]) -> Result<(), StepError> {
+        self.wait(PAUSE);
+        requests.iter().try_for_each(|request| self.send(request))
+    }
+
+    fn send(&mut self, request: &Request) -> Result<(), StepError> {
+        let acts = self.plan.acts_of(&request.operation)?;
+        let key = match &request.operation {
+            Operation::Transaction(steps) => self.plan.place_key(&steps[0].1),
+            _ => self.plan.place_key(&request.key),
+        };
+        let node = request.via.unwrap_or_else(|| self.plan.first_running());
+        let name = request.client.as_ref().unwrap_or(&self.current_client);
+        let id = (name.clone(), self.plan.binds_clients().then_some(node));
+        let (client, mut previous) = self.clients.remove(&id).unwrap_or_else(|| {
+            self.plan.clients.push(Vec::new());
+            (self.plan.clients.len() - 1, Nanos::ZERO)
+        });
+        for (number, act) in acts.into_iter().enumerate() {
+            if let (Some(written), Some(value)) = (&mut self.written, act.values().first())
+                && !written.insert((key, *value))
+            {
+                return wrong(
+                    "this value was written to this key before, and only its value tells a write from others: choose another",
+                );
+            }
+            if number > 0 {
+                self.wait(PAUSE);
+            }
+            self.plan.clients[client].push(PlanStep {
+                think_ns: self.now.since(previous),
+                node,
+                key,
+                act,
+                nowait: request.nowait,
+            });
+            previous = self.now;
+        }
+        // Nobody knows when a client that was not awaited is free again, so its name goes to a new one.
+        if !request.nowait {
+            self.clients.insert(id, (client, previous));
+        }
+        Ok(())
+    }
+
+    /// Ends the scenario with all its faults. Returns its plan, and the words that this has as numbers.
+    pub(super) fn finish(mut self) -> (Plan, Vec<(String, i64)>) {
+        self.wait(PAUSE);
+        let mut plan = if self.is_in_real_time {
+            self.plan.in_real_time()
+        } else {
+            self.plan
+        };
+        plan.scenario_ns = Some(self.now);
+        for fault in &mut plan.faults {
+            fault.end_ns = fault.end_ns.min(self.now);
+        }
+        let stand_ins = use_numbers(&mut plan);
+        (plan, stand_ins)
+    }
+}
+
+/// The number that a word spells.
+fn number(word: &str) -> Option<i64> {
+    word.parse()
+        .ok()
+        .filter(|number: &i64| number.to_string() == word)
+}
+
+/// Gives each word its own number, or else one that no other has. Adds the latter to `stand_ins`.
+fn numbers<'w>(
+    words: impl Iterator<Item = &'w str> + Clone,
+    stand_ins: &mut Vec<(String, i64)>,
+) -> Vec<i64> {
+    let taken: BTreeSet<i64> = words.clone().filter_map(number).collect();
+    let mut free = (1..i64::MAX).filter(|number| !taken.contains(number));
+    let stand_in = |word: &str| {
+        number(word).unwrap_or_else(|| {
+            let number = free.next().unwrap_or_default();
+            stand_ins.push((word.to_owned(), number));
+            number
+        })
+    };
+    words.map(stand_in).collect()
+}
+
+/// Replaces the keys and values of a plan by numbers, if those of its dialect are numbers: a program may take no others.
+fn use_numbers(plan: &mut Plan) -> Vec<(String, i64)> {
+    let mut stand_ins = Vec::new();
+    if plan.program.is_some() && plan.has_keys() && number(plan.plain_key(0).as_str()).is_some() {
+        let keys = numbers(plan.keys.iter().map(|key| key.as_str()), &mut stand_ins);
+        plan.keys = keys.iter().map(|key| key.to_string().into()).collect();
+    }
+    if plan.program.is_some() && plan.plain_value(0).is_number() {
+        let values = numbers(plan.values.iter().filter_map(Json::as_str), &mut stand_ins);
+        plan.values = values
+            .into_iter()
+            .map(|value| as_sent(plan, &value.into()))
+            .collect();
+    }
+    stand_ins
+}
+
+/// Turns a value of a plan into the one that is sent, and back.
+pub(super) fn as_sent(plan: &Plan, value: &Json) -> Json {
+    match plan.program.as_ref().and_then(Dialect::model) {
+        Some(Model::PnCounter) => signed(value),
+        _ => value.clone(),
+    }
+}
