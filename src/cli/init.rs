@@ -65,11 +65,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
             .map(|named| named.name.as_str());
         return super::shim_files::write(shim, dialect, arguments.force).map(|()| Exit::Holds);
     }
-    write_profile(arguments, arguments.declared.options()?)
-}
-
-/// Probes the program with these declarations, and writes its profile.
-fn write_profile(arguments: &Arguments, mut shared: Options) -> Result<Exit, Failure> {
+    let mut shared = arguments.declared.options()?;
     let command = arguments.bin.clone().unwrap_or_default();
     let path = &arguments.profile;
     let file = outside::path(path);

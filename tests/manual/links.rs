@@ -125,13 +125,13 @@ fn hand_written_pages_are_short() {
 }
 
 #[test]
-fn the_pages_for_users_have_at_most_55_000_words() {
+fn the_pages_for_users_have_at_most_56_000_words() {
     let for_users = crate::support::manual().into_iter().filter(|page| {
         !page.parent().unwrap().ends_with("development") && !page.ends_with("README.md")
     });
     let words = |page| fs::read_to_string(page).unwrap().split_whitespace().count();
     let words: usize = for_users.map(words).sum();
-    assert!(words <= 55_000, "{words} words");
+    assert!(words <= 56_000, "{words} words");
 }
 
 /// `tutorials.rs` runs them.

@@ -89,6 +89,11 @@ fn fuzz_a_clock() {
 }
 
 #[test]
+fn write_a_scenario() {
+    follow("scenarios", 1);
+}
+
+#[test]
 fn check_a_node() {
     if have("python3") {
         follow("first-check", 6);

@@ -7,6 +7,7 @@ mod first_runs;
 mod optional_requests;
 mod races;
 mod rust_api;
+mod scenarios;
 mod schedule;
 mod stalls;
 mod strata;

@@ -38,7 +38,7 @@ fn a_request_that_is_handled_badly_is_a_finding_that_can_be_declined() {
 fn a_node_that_dies_on_join_is_asked_to_join() {
     if have("python3") {
         check("DiesOnJoin", "--nodes 3").expect(4, &["has no attribute 'add'"]);
-        check("Members", "--nodes 3 --faults leave").expect(0, &["dialect lin-kv+join"]);
+        check("Members", "").expect(0, &["dialect lin-kv+join"]);
     }
 }
 

@@ -24,10 +24,13 @@ use super::{
 /// The number of rounds whose calls of sources even a search of one run gets.
 pub(super) const MIN_ROUNDS: u64 = 3;
 
-/// The runs of short scenarios in each of the first rounds.
+/// The calls for short scenarios in each of the first rounds.
 const SHORT_CALLS_PER_ROUND: u64 = 2;
 
-/// How many of all these are made if nodes follow a leader, whose heartbeats make long faults expensive.
+/// The most runs of short scenarios in the first pass, apart from those with upgrades.
+const FIRST_SHORT_RUNS: u64 = 5;
+
+/// The same if nodes follow a leader, whose heartbeats make long faults expensive.
 const FIRST_SHORT_RUNS_WITH_LEADER: u64 = 2;
 
 /// The length of the first idle period, which also shows what a longer one costs.
@@ -38,10 +41,10 @@ const IDLE_EVENTS: u64 = 1_000;
 const LONG_IDLE_EVENTS: u64 = 10_000;
 
 /// What the runs at crash sites may cost in each of the first calls. Later calls have one run each.
-const FIRST_CRASHES_COST: u64 = 10_000;
+const FIRST_CRASHES_COST: u64 = 56_000;
 
-/// The same with a leader, whose first pass has many other sources.
-const FIRST_CRASHES_COST_WITH_LEADER: u64 = 8_000;
+/// The same with a leader, whose first pass has many other sources, or with threads, which make starts and messages slow.
+const FIRST_SLOW_CRASHES_COST: u64 = 7_000;
 
 /// A supplier of plans.
 #[cfg_attr(
@@ -130,7 +133,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: actions,
     },
     PlanSource {
-        name: "restarts", kind: Directed, first_calls: [0, 1, 1, 0], weight: 25,
+        name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 25,
         effect: "One node, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
@@ -220,11 +223,19 @@ fn short_scenarios(input: &SourceInput<'_>) -> Vec<Plan> {
         return Vec::new();
     };
     let first_calls = SHORT_CALLS_PER_ROUND * FIRST_ROUNDS;
-    let first_runs = match input.request.runs.iter().max() {
-        _ if input.bounds.has_leader() => FIRST_SHORT_RUNS_WITH_LEADER,
-        Some(rounds) => SHORT_CALLS_PER_ROUND * FIRST_ROUNDS.min(*rounds),
-        None => first_calls,
+    let rounds = input
+        .request
+        .runs
+        .iter()
+        .max()
+        .map_or(FIRST_ROUNDS, |rounds| FIRST_ROUNDS.min(*rounds));
+    let without_upgrades = if input.bounds.has_leader() {
+        FIRST_SHORT_RUNS_WITH_LEADER
+    } else {
+        FIRST_SHORT_RUNS
     };
+    let first_runs =
+        (without_upgrades + all.lists_with_upgrades()).min(SHORT_CALLS_PER_ROUND * rounds);
     // The first pass has each scenario once. Later calls go on where it has ended, until each node has been hit.
     let (number, end) = match input.number.checked_sub(first_calls) {
         None => (input.number, first_runs.min(all.runs())),
@@ -262,12 +273,11 @@ fn lost_disk(input: &SourceInput<'_>) -> Vec<Plan> {
 }
 
 fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
-    let budget = match (input.is_first_call, input.bounds.has_leader()) {
+    let is_slow = input.bounds.has_leader() || input.features.has_threads;
+    let budget = match (input.is_first_call, is_slow) {
         (false, _) => 0,
-        (true, false) => {
-            std::env::var("TEMP_BUDGET").map_or(FIRST_CRASHES_COST, |v| v.parse().unwrap_or(0))
-        }
-        (true, true) => FIRST_CRASHES_COST_WITH_LEADER,
+        (true, false) => FIRST_CRASHES_COST,
+        (true, true) => FIRST_SLOW_CRASHES_COST,
     };
     let of_errors = input
         .wants(DiskError)

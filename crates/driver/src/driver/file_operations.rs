@@ -87,6 +87,8 @@ impl FileOperations {
                 nth,
                 delay,
                 is_of_start,
+                is_of_peer: !is_of_start && !member.got_request_last,
+                is_of_interrupted_job: false,
             });
         }
     }

@@ -112,7 +112,7 @@ impl<W: Workload> External<'_, W> {
         let sent = delivered()
             .find(|sent| !sent.answered && supported.contains(self.codec.kind(&sent.context)))?;
         Some(format!(
-            "a {} (msg_id {} of {})",
+            "the request {} (msg_id {} of {})",
             self.codec.kind(&sent.context),
             sent.msg_id,
             self.client_name(sent.client)

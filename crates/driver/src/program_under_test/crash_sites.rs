@@ -5,6 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
+use sibcheck_base::sorting::Order;
 use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
@@ -29,6 +30,9 @@ const LATEST_OCCURRENCES: [usize; POINTS_PER_SITE] = [8, 24, 72, usize::MAX];
 
 /// The most sites that a plan aims at after its first.
 const MAX_FURTHER_SITES: usize = 6;
+
+/// A site counts as common if no other is more than so many times as frequent.
+const MAX_RARITY: usize = 10;
 
 /// The number of runs in which a site is tried.
 const RUNS_PER_SITE: usize = 3;
@@ -69,8 +73,12 @@ struct Site {
     source: Arc<SourceRun>,
     /// Some of its occurrences in that run, spread over it.
     points: [CrashPoint; POINTS_PER_SITE],
-    /// How a further crash may reach it, until one was aimed at it.
+    /// How a further crash may reach it.
     aim: Option<Aim>,
+    /// Whether one was aimed at it.
+    is_aimed_at: bool,
+    /// The position of the ending of its first plan, from which on the endings take turns.
+    first_ending: usize,
     /// The number of its occurrences in all runs.
     count: usize,
     /// The number of plans that were aimed at it.
@@ -81,6 +89,21 @@ struct Site {
     is_done: bool,
     is_hit: bool,
     is_of_directed_run: bool,
+}
+
+/// File operations that a node makes in one go, such as those of a snapshot: the node, and when they began.
+type Job = (u32, Nanos);
+
+impl Site {
+    /// The job of its first point.
+    const fn job(&self) -> Job {
+        (self.points[0].node, self.points[0].since)
+    }
+
+    /// Whether no crash has hit it or was aimed at it.
+    const fn is_untried(&self) -> bool {
+        !self.is_hit && self.tries == 0 && !self.is_aimed_at
+    }
 }
 
 /// The sites that runs have reached, by their hashes.
@@ -123,6 +146,8 @@ impl CrashSites {
                 points: std::array::from_fn(point),
                 aim: operations.aims.get(hash).copied(),
                 count: points.len(),
+                is_aimed_at: false,
+                first_ending: 0,
                 tries: 0,
                 error_tries: 0,
                 is_done: false,
@@ -224,9 +249,9 @@ impl CrashSites {
 
     /// The next plan with a crash.
     ///
-    /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. That one comes
-    /// first if there are peers, which would repair the damage. The sites take turns: first those that were not hit, and of
-    /// these the rarest.
+    /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. If there are
+    /// peers, which would repair the damage, every other site begins with that one. The sites take turns: first those that were not hit, and of
+    /// these the beginning of the longest job, or else the rarest.
     fn next_crash(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
@@ -237,6 +262,10 @@ impl CrashSites {
         outages.insert(all_down_at, mildest);
         self.plans += 1;
         let prefers_starts = self.plans.is_multiple_of(START_PLANS);
+        let mut job_lengths: BTreeMap<Job, usize> = BTreeMap::new();
+        for site in self.sites.values().filter(|site| site.is_untried()) {
+            *job_lengths.entry(site.job()).or_default() += 1;
+        }
         let open = self.sites.values_mut().filter(|site| {
             !site.is_done
                 && site.tries < RUNS_PER_SITE * outages.len()
@@ -247,12 +276,19 @@ impl CrashSites {
                 site.points[0].is_of_start != prefers_starts,
                 site.tries,
                 site.is_hit,
+                !site.is_untried(),
+                Reverse(job_lengths.get(&site.job()).copied()),
+                site.points[0].nth,
                 site.count,
             )
         })?;
-        let hits_all = site.tries % outages.len() == all_down_at;
+        if site.tries == 0 && shape.nodes > 1 {
+            site.first_ending = (self.plans + 1) % 2;
+        }
+        let turn = (site.first_ending + site.tries) % outages.len();
+        let hits_all = turn == all_down_at;
         let ending = Ending {
-            outage: outages[site.tries % outages.len()],
+            outage: outages[turn],
             hits_all,
             after_restart: if hits_all {
                 AfterRestart::Reads
@@ -260,23 +296,51 @@ impl CrashSites {
                 AfterRestart::SecondOutage
             },
         };
-        let point = site.points[site.tries % POINTS_PER_SITE];
+        let (job, point) = (site.job(), site.points[site.tries % POINTS_PER_SITE]);
         site.tries += 1;
         site.is_done = site.tries.is_multiple_of(outages.len());
         let source = Arc::clone(&site.source);
         // Further crashes come with writes. Under the claim eventual, these could repair a loss before a read must show it.
         let is_last = hits_all && shape.claim == Claim::Eventual;
-        let unhit = self
-            .sites
-            .values_mut()
-            .filter(|site| !site.is_hit && site.tries == 0);
-        let further: Vec<_> = unhit
-            .filter_map(|site| site.aim.take())
-            .take(if is_last { 0 } else { MAX_FURTHER_SITES })
-            .collect();
+        let further = if is_last {
+            Vec::new()
+        } else {
+            self.further_aims(job, point.node, ending.outage == Outage::Torn)
+        };
         let plan = ending.at_crash_point(&source.run, &source.begun, point, &further);
         let cost = source.cost_of(&plan);
         Some((plan, cost))
+    }
+
+    /// The aims of the crashes that follow one of `node` in a job.
+    ///
+    /// A node that was interrupted in a job usually begins it again, so the job's other operations are hit in their order. Then
+    /// come those that a restart or almost any write reaches: the untried ones, and the others if each crash `tears` anew.
+    fn further_aims(&mut self, job: Job, node: u32, tears: bool) -> Vec<Aim> {
+        let most = self.sites.values().map(|site| site.count).max();
+        let is_next =
+            |site: &Site| site.is_untried() && site.job() == job && !site.points[0].is_of_start;
+        let is_reached = |site: &Site| {
+            let is_common = Some(site.count * MAX_RARITY) >= most;
+            is_common && tears || site.is_untried() && (is_common || site.points[0].is_of_start)
+        };
+        let mut open: Vec<&mut Site> = self.sites.values_mut().collect();
+        open.retain(|site| is_next(site) || is_reached(site));
+        open.order_by_key(|site| (!is_next(site), !site.is_untried(), site.points[0].nth));
+        let aims = open.into_iter().take(MAX_FURTHER_SITES).filter_map(|site| {
+            let is_of_interrupted_job = is_next(site);
+            site.is_aimed_at = true;
+            site.aim.map(|aim| Aim {
+                node: if is_of_interrupted_job {
+                    node
+                } else {
+                    aim.node
+                },
+                is_of_interrupted_job,
+                ..aim
+            })
+        });
+        aims.collect()
     }
 }
 
@@ -330,8 +394,12 @@ mod tests {
                     nth,
                     delay: Nanos(1),
                     is_of_start: false,
+                    is_of_peer: false,
+                    is_of_interrupted_job: false,
                 }),
                 count: 1,
+                is_aimed_at: false,
+                first_ending: 0,
                 tries: 0,
                 error_tries: 0,
                 is_done: false,

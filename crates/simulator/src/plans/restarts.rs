@@ -4,7 +4,7 @@
 //! only if no later write hides it. And a log that was repaired badly shows only at the start after the next.
 //! Other damage is repaired by any write, so some restarts are followed by none.
 
-use std::collections::VecDeque;
+use std::{cmp::Reverse, collections::VecDeque};
 
 use super::{
     LONG_TIMEOUT, Plan, PlanStep, Shape, StepPosition, Time, leaders::RECOVERIES_TO_START,
@@ -47,6 +47,10 @@ pub struct Aim {
     pub delay: Nanos,
     /// Whether it follows a restart.
     pub is_of_start: bool,
+    /// Whether that message came from a peer, so that the write has to go to another node.
+    pub is_of_peer: bool,
+    /// Whether it belongs to the job that the previous crash has interrupted. The very next write may begin that job again.
+    pub is_of_interrupted_job: bool,
 }
 
 impl Outage {
@@ -112,7 +116,10 @@ impl Ending {
         let node = aim.node;
         let key = plan.add_key().unwrap_or(0);
         let wait = Nanos(plan.timeout_ns.0 / 4);
-        add_client(plan, [spare.writes.pop_front(), None], node, key, at);
+        let via = (node + u32::from(aim.is_of_peer)) % plan.nodes;
+        if !aim.is_of_interrupted_job {
+            add_client(plan, [spare.writes.pop_front(), None], via, key, at);
+        }
         let begin_ns = at + wait;
         if aim.is_of_start {
             plan.faults.push(Fault {
@@ -121,7 +128,12 @@ impl Ending {
                 end_ns: begin_ns + DOWNTIME,
             });
         } else {
-            add_client(plan, [spare.writes.pop_front(), None], node, key, begin_ns);
+            // A short record is seldom torn.
+            let write = match self.outage {
+                Outage::Torn => spare.take_longest_write(plan),
+                _ => spare.writes.pop_front(),
+            };
+            add_client(plan, [write, None], via, key, begin_ns);
         }
         let end_ns = begin_ns + wait + aim.delay.times(2);
         plan.faults.push(Fault {
@@ -255,6 +267,16 @@ impl SpareRequests {
             .sort_by_key(|step| step.act.values().is_empty());
         Self { read, writes }
     }
+
+    /// Takes the first of the writes whose value is the longest.
+    fn take_longest_write(&mut self, plan: &Plan) -> Option<PlanStep> {
+        let length = |step: &PlanStep| {
+            let value = plan.values.get(*step.act.values().first()? as usize)?;
+            Some(value.to_string().len())
+        };
+        let longest = (0..self.writes.len()).min_by_key(|at| Reverse(length(&self.writes[*at])))?;
+        self.writes.remove(longest)
+    }
 }
 
 /// The keys that these steps have written last, first those at one node.
@@ -326,6 +348,8 @@ mod tests {
                 nth: 7,
                 delay: Nanos(5),
                 is_of_start,
+                is_of_peer: false,
+                is_of_interrupted_job: false,
             });
             let plan = ending.at_crash_point(&source, &[], point, &further);
             plan.validated().unwrap();

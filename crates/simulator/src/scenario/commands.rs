@@ -1,4 +1,4 @@
-//! The table of commands, for scenarios and consoles. The manual's table is generated from it.
+//! The table of commands, for scenarios and consoles.
 
 use sibcheck_base::disk_error::DiskError;
 use sibcheck_checkers::collections::Call;

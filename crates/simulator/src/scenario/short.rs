@@ -144,6 +144,14 @@ impl<'a> ShortScenarios<'a> {
         self.faults.len() as u64 * if self.add.is_some() { 2 } else { 1 }
     }
 
+    /// The number of its lists of faults that upgrade nodes. They come first.
+    pub fn lists_with_upgrades(&self) -> u64 {
+        let upgrades = |(first, second): &&(First, Second)| {
+            *first == First::Upgraded || *second == Second::UpgradeAll
+        };
+        self.faults.iter().filter(upgrades).count() as u64
+    }
+
     /// The plan of the run with this number. Later runs than [`ShortScenarios::runs`] repeat the scenarios at another node. Each
     /// key of the plan has one scenario.
     pub fn plan(&self, number: u64, seed: u64) -> Option<Plan> {
@@ -158,11 +166,15 @@ impl<'a> ShortScenarios<'a> {
             hit,
             values: 0,
         };
-        let is_reachable =
-            |role: Role| role == Role::Other || !matches!(first, First::Down | First::Paused);
+        let is_used_meanwhile = |role: Role| match first {
+            First::Down | First::Paused => role == Role::Other,
+            // As long as all nodes are alike, one of them stands for all.
+            First::Nothing => role == Role::Hit,
+            First::Isolated | First::Left | First::Upgraded => true,
+        };
         let scripts = match self.add {
             Some(_) => Vec::new(),
-            None => run.scripts(is_reachable),
+            None => run.scripts(is_used_meanwhile),
         };
         // A later write often repairs a loss by accident, so half of the runs of a single object have none after the fault.
         let writing_phases = if (number / lists).is_multiple_of(2) {
@@ -172,7 +184,7 @@ impl<'a> ShortScenarios<'a> {
         };
         let requests = |run: &mut Run<'_>, phase: usize| match self.add {
             Some(call) if phase < writing_phases => {
-                run.add_and_read(call, |role| phase != 1 || is_reachable(role))
+                run.add_and_read(call, |role| phase != 1 || is_used_meanwhile(role))
             }
             Some(_) => Ok(()),
             None => run.take_moves(&scripts, phase),
@@ -308,8 +320,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// All scripts that begin with a write, and during the fault use only nodes that are reachable.
-    fn scripts(&self, is_reachable: impl Fn(Role) -> bool) -> Vec<Script> {
+    /// All scripts that begin with a write, and during the fault use only some nodes.
+    fn scripts(&self, is_used_meanwhile: impl Fn(Role) -> bool) -> Vec<Script> {
         let has_siblings = self.shape.workload() == WorkloadName::Siblings;
         let deletes = self
             .builder
@@ -345,7 +357,7 @@ impl Run<'_> {
                     let has_context = before.is_some() || !matches!(after, Some((Move::Stale, _)));
                     if begins_with_write
                         && has_context
-                        && during.is_none_or(|(_, role)| is_reachable(role))
+                        && during.is_none_or(|(_, role)| is_used_meanwhile(role))
                     {
                         scripts.push([before, during, after]);
                     }

@@ -368,3 +368,13 @@ fn short_scenarios_have_only_allowed_faults_and_few_requests() {
     }
     assert!(dialects > 40, "{dialects}");
 }
+
+#[test]
+fn the_manual_has_every_step() {
+    let page = include_str!("../../../../docs/guide/scenarios.md");
+    let steps = COMMANDS.iter().map(Usage::name);
+    for name in steps.take_while(|name| *name != "ring") {
+        let forms = [format!("`{name} "), format!("`{name}`")];
+        assert!(forms.iter().any(|form| page.contains(form)), "{name}");
+    }
+}
