@@ -16,7 +16,7 @@ use crate::{
     job::{RESULTS_FOLDER, flag},
     observer::Observer,
     profile::{FILE_NAME, Template, values::is_dialect_file},
-    settings::{Options, Profile},
+    settings::Profile,
     subjects::{library::library_flag, program},
 };
 

@@ -36,7 +36,7 @@ pub(super) fn read(
         parse(&text)?.map_err(|error| Failure::usage(format!("{source}: {error}")))?;
     scenario.plan.origin = format!(
         "sibcheck replay {}",
-        path.file_name().unwrap_or_default().display()
+        outside::path(path.file_name().unwrap_or_default().as_ref())
     );
     if !scenario.stand_ins.is_empty() {
         let pairs = scenario

@@ -195,6 +195,7 @@ fn ahead(wait: u64, relay: bool) -> u64 {
     plan.network.node_latency = constant(1_000);
     plan.network.links.clear();
     let step = |node, think, act: Act| PlanStep {
+        nowait: false,
         think_ns: Nanos(think),
         node,
         key: 0,

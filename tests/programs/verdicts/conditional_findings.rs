@@ -16,7 +16,7 @@ fn on_storage(command: &str, class: &str) -> String {
         24
     };
     format!(
-        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --faults -power-loss --ops 40 --seed 1 --runs {runs} --shrink-for 1s"
+        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs {runs} --shrink-for 1s"
     )
 }
 

@@ -15,6 +15,7 @@ mod message_faults;
 mod moments;
 mod nemesis;
 mod network;
+mod network_plan;
 mod outage;
 mod packets;
 mod queue;
@@ -30,7 +31,8 @@ pub use leader::Leadership;
 pub use message_faults::{MessageEffect, MessageFault};
 pub(crate) use moments::FaultPoint;
 pub use nemesis::{AffectedMessage, FaultEffects};
-pub use network::{Link, NetworkPlan, Traffic};
+pub use network::Traffic;
+pub use network_plan::{Link, NetworkPlan};
 pub use outage::Outage;
 pub use packets::Packets;
 pub use sibcheck_base::{

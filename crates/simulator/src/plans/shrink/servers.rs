@@ -190,7 +190,7 @@ impl Excerpt {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ShrinkHints, shrink};
+    use super::super::{ShrinkHints, tests::shrink};
     use super::*;
     use crate::{
         plans::{NetworkKind, Pacing, Plan, SeededChoices, Shape},
