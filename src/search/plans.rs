@@ -349,11 +349,12 @@ impl<S: Subject> Target for Plans<'_, S> {
             match &self.campaign.origin {
                 // No seed alone gives the plans of an open search, nor those that follow from earlier runs.
                 _ if !job.policy().plans_runs => first.command = job.to_string(),
-                Some(FailureOrigin {
-                    bounds: None, runs, ..
-                }) => {
+                Some(FailureOrigin { bounds: None, .. }) => {
+                    // Only the runs of a program depend on their shard.
+                    let is_program = first.plan.store.is_none();
                     first.command = Job {
-                        runs: runs.clone(),
+                        runs: self.campaign.runs_to_repeat(),
+                        shard: if is_program { job.shard } else { Shard::WHOLE },
                         ..job.clone()
                     }
                     .to_string();

@@ -97,13 +97,14 @@ fn every_kind_of_subject_has_every_row_in_every_time_mode() {
         let states = states(&result);
         let faults = FaultName::ALL
             .into_iter()
-            .filter(|fault| !fault.is_internal());
+            .filter(|fault| !fault.is_internal() && *fault != FaultName::Upgrade);
         for name in faults
             .map(FaultName::name)
             .chain(["replication", "recovery"])
         {
             assert!(states.contains_key(name), "{subject}: {name}");
         }
+        assert_eq!(states.contains_key("upgrade"), subject.starts_with("--bin"));
         let has_dialect = states
             .iter()
             .any(|(name, state)| name.starts_with("dialect ") && *state == "passed");

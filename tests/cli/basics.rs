@@ -50,7 +50,7 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
         "40 of 40: 40 valid",
         "checks by invariant",
         "not seen: dot discipline; context covers",
-        " operations a second on ",
+        " short scenarios passed",
     ] {
         assert!(counts.contains(word), "{word:?} is missing:\n{counts}");
     }

@@ -35,7 +35,17 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
     );
     let report: Json = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!(report["stores"].as_array().unwrap().len(), 1, "{output:?}");
-    output.expect(1, &["runs 100 ", "findings 1", "runs showed this anomaly"]);
+    // Short scenarios add to the runs.
+    let runs = report["stores"][0]["runs_asked"].as_u64().unwrap();
+    assert!((101..150).contains(&runs), "{runs}");
+    output.expect(
+        1,
+        &[
+            &format!("runs {runs} "),
+            "findings 1",
+            "runs showed this anomaly",
+        ],
+    );
     let replay = "replay sibcheck-results/faulty-duplicate-sibling-seed-1/plan.json";
     run_words(&folder, replay).expect(1, &["no duplicate sibling"]);
 }

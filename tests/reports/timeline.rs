@@ -151,7 +151,7 @@ fn a_crash_names_its_file_operation() {
         "StopsHalfway",
         "--nodes 1 --faults crash --time virtual",
     )
-    .expect(4, &["n1 crashed just before unlink of marker"]);
+    .expect(4, &["n1 crashed just before utimensat of marker"]);
 }
 
 #[test]

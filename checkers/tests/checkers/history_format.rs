@@ -138,7 +138,7 @@ fn malformed_fault_records_are_reported_with_their_place() {
         (
             "\"crash\"",
             "\"reorder\"",
-            "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption or action names",
+            "a crash, power-loss, disk-loss, old-disk, stop, pause, leave, clock, disk-error, corruption, action or upgrade names",
         ),
         (
             "\"crash\"",

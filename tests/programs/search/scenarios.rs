@@ -75,7 +75,7 @@ fn a_held_message_is_overtaken_and_one_that_never_comes_tests_nothing() {
     if !have("python3") {
         return;
     }
-    let steps = "hold update to n1\nwrite k 1 via n0\nwrite k 2 via n0\nstep 10\nrelease\n";
+    let steps = "hold update to n1\nwrite k 1 via n2\nwrite k 2 via n2\nstep 10\nrelease\n";
     let folder = folder("held", steps);
     run(&folder, "replay", "", "--nodes 3 case.scenario").expect(0, &[]);
     run(&folder, "replay", "no-gossip", "--nodes 3 case.scenario").expect(1, &[]);
@@ -100,7 +100,7 @@ fn a_check_finds_a_forgotten_tombstone_and_prints_a_scenario_that_fails_too() {
     let text = fs::read_to_string(saved).unwrap();
     let requests = text.lines().filter(|line| line.contains(" via "));
     assert!((2..=6).contains(&requests.count()), "{text}");
-    run_row(&folder, &report, "edit, rerun").expect(1, &[]);
+    run_row(&folder, &report, "scenario  ").expect(1, &[]);
 }
 
 #[test]

@@ -73,7 +73,8 @@ fn overtake(
     builder.add(&Step::Change(Change::Begin(
         (0..shape.nodes).map(hold).collect(),
     )))?;
-    builder.wait(shape.period.unwrap_or_default().times(2));
+    let two_periods = shape.period.unwrap_or_default().times(2);
+    builder.wait(two_periods);
     builder.add(&write(2 * position + 2))?;
     builder.add(&Step::Change(Change::Release))?;
     builder.add(&Step::Change(Change::Begin(vec![FaultKind::Leader(
@@ -81,5 +82,7 @@ fn overtake(
     )])))?;
     builder.wait(start_time(shape));
     builder.add(&Step::Change(Change::Heal))?;
+    // The former leader has to learn of the new one, which alone can show the loss.
+    builder.wait(two_periods);
     builder.add(&request(Operation::Read))
 }
