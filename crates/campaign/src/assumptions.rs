@@ -70,7 +70,7 @@ impl Assumptions {
     }
 
     /// Removes the guarantees from a failing plan that its failure does not need, and returns the others. This takes at
-    /// most two runs.
+    /// most three runs.
     #[must_use]
     pub fn needed_by(
         &self,
@@ -78,6 +78,7 @@ impl Assumptions {
         plan: &mut Plan,
         observed: &mut ObservedRun,
     ) -> Self {
+        self.prefer_crashes(subject, plan, observed);
         let mut needed = Self {
             guarantees: self.used_by(plan),
             ..self.clone()
@@ -89,6 +90,29 @@ impl Assumptions {
         );
         needed.narrow(subject, plan, observed);
         needed
+    }
+
+    /// Replaces assumed power losses by crashes, if the subject may get those and the plan still fails.
+    fn prefer_crashes(&self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
+        let assumes = |fault| self.guarantees.contains(&Guarantee::Survives(fault));
+        let may_crash =
+            assumes(FaultName::Crash) || self.certain_faults.contains(&FaultName::Crash);
+        if !assumes(FaultName::PowerLoss) || !may_crash {
+            return;
+        }
+        let mut milder = plan.clone();
+        for fault in &mut milder.faults {
+            if let Some(crash) = fault.what.crash_for_power_loss() {
+                fault.what = crash;
+            }
+        }
+        if milder != *plan
+            && let Ok(run) = subject.run(&milder, Purpose::Repeat)
+            && run.is_finding()
+            && run.lacks_recovery() == observed.lacks_recovery()
+        {
+            (*plan, *observed) = (milder, run);
+        }
     }
 
     /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder

@@ -59,8 +59,8 @@ fn no_fault_changes_a_file_that_a_node_has_linked() {
     let user = folder.join("user");
     let before = snapshot(&user);
     let mut faults = FaultName::ALL.map(FaultName::name).to_vec();
-    // The dialect has no request for it.
-    faults.retain(|fault| *fault != "leave");
+    // The dialect has no request to leave, and there is no old program.
+    faults.retain(|fault| !["leave", "upgrade"].contains(fault));
     let of_disks = [
         "power-loss",
         "disk-loss",

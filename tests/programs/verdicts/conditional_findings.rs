@@ -41,6 +41,7 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
         assert_eq!([&found["outcome"], &rest["outcome"]], ["unknown", "valid"]);
         assert!(found["violation"].is_null() && found["failure"].is_null());
         let found = &found["conditional"];
+        assert_eq!(found["conditions"].as_array().unwrap().len(), 1);
         let repeat = found["command"]
             .as_str()
             .unwrap()
@@ -114,7 +115,10 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_death_in_a_probe_is_evid
         &folder,
         &(on_storage("check", "CannotRestart") + " --verbose"),
     );
-    output.expect(0, &["does not apply crash, stop: no file that changes"]);
+    output.expect(
+        0,
+        &["does not apply crash, stop, power-loss: no file that changes"],
+    );
 }
 
 #[test]

@@ -119,7 +119,13 @@ fn a_lone_node_has_to_respond_to_the_requests_that_it_supports() {
     let report = check(&folder, "SkipsSomeWrites", &flags, 3, &["No response"]);
     replay(&folder, &report, "SkipsSomeWrites", 3, "no response");
     let demanded = format!("{flags} --recovers");
-    check(&folder, "SkipsSomeWrites", &demanded, 4, &["a write"]);
+    check(
+        &folder,
+        "SkipsSomeWrites",
+        &demanded,
+        4,
+        &["the request write"],
+    );
     let declined = format!("{flags} --recovers=false");
     check(&folder, "SkipsSomeWrites", &declined, 0, &[]);
     check(&folder, "DelaysSomeWrites", &flags, 0, &[]);

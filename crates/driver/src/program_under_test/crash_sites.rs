@@ -358,14 +358,14 @@ fn is_within(plan: &Plan, shape: &Shape) -> bool {
 mod tests {
     use sibcheck_simulator::{
         plans::{SeededChoices, Time, generate},
-        simulation::FaultName,
+        simulation::{FaultKind, FaultName},
         workloads::Dialect,
     };
 
     use super::*;
 
-    /// The number of faults in the first plan for two sites on three nodes.
-    fn first_faults(claim: Claim) -> usize {
+    /// The faults of the first plan for two sites of one job, on three nodes.
+    fn first_faults(claim: Claim) -> Vec<FaultKind> {
         let mut shape = Shape {
             claim,
             faults: Vec::new(),
@@ -390,7 +390,7 @@ mod tests {
                 source: Arc::clone(&source),
                 points: [point; POINTS_PER_SITE],
                 aim: Some(Aim {
-                    node: 0,
+                    node: 2,
                     nth,
                     delay: Nanos(1),
                     is_of_start: false,
@@ -409,12 +409,20 @@ mod tests {
             sites.add(nth.into(), site);
         }
         shape.faults.push(FaultName::Crash);
-        sites.next_plans(&shape, None, 0)[0].faults.len()
+        let plan = sites.next_plans(&shape, None, 0).remove(0);
+        plan.faults.into_iter().map(|fault| fault.what).collect()
     }
 
     #[test]
     fn nothing_follows_a_crash_of_all_nodes_if_only_final_reads_show_a_loss() {
-        assert_eq!(first_faults(Claim::Eventual), 3);
-        assert_eq!(first_faults(Claim::Linearizable), 4);
+        assert_eq!(first_faults(Claim::Eventual).len(), 3);
+        assert_eq!(first_faults(Claim::Linearizable).len(), 4);
+    }
+
+    #[test]
+    fn further_crashes_go_through_the_interrupted_job_on_its_node() {
+        let faults = first_faults(Claim::Linearizable);
+        assert_eq!(faults[0], Outage::Crash.of(0, Some(1)));
+        assert_eq!(faults[3], Outage::Crash.of(0, Some(2)));
     }
 }

@@ -288,6 +288,17 @@ impl Death {
 }
 
 impl FaultKind {
+    /// The crash at the same point, if this is a power loss.
+    pub const fn crash_for_power_loss(&self) -> Option<Self> {
+        let Self::PowerLoss { node, nth, .. } = *self else {
+            return None;
+        };
+        Some(match nth {
+            Some(nth) => Self::CrashAtFileOperation { node, nth },
+            None => Self::Crash { node },
+        })
+    }
+
     /// How this fault kills a node; `None` if it kills none.
     pub fn death(&self) -> Option<Death> {
         match *self {

@@ -194,10 +194,7 @@ impl FaultEdit {
                     FaultKind::CrashAtFileOperation { node, .. }
                     | FaultKind::DiskLoss { node }
                     | FaultKind::OldDisk { node, .. } => FaultKind::Crash { node },
-                    FaultKind::PowerLoss { node, nth, .. } => match nth {
-                        Some(nth) => FaultKind::CrashAtFileOperation { node, nth },
-                        None => FaultKind::Crash { node },
-                    },
+                    FaultKind::PowerLoss { .. } => what.crash_for_power_loss()?,
                     FaultKind::Remove { node } => FaultKind::Leave { node },
                     FaultKind::Crash { node } => FaultKind::Stop { node },
                     FaultKind::Stop { node } => FaultKind::Pause { node },
