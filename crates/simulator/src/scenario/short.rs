@@ -20,7 +20,7 @@ use super::{
 use crate::{
     nodes::node_name,
     plans::{Plan, Shape, Time, directed::start_time},
-    simulation::{FaultKind, FaultName, Nanos, Outage},
+    simulation::{FaultKind, FaultName, LeaderFault, Nanos, Outage},
     workloads::{Dialect, WorkloadName},
 };
 
@@ -53,17 +53,20 @@ enum Second {
     Nothing,
     /// Much time passes.
     Time,
+    /// The leader is cut off in place of the node that was, so the others have to do with a node that lags.
+    Failover,
     Restart(Role),
     RestartAll,
     UpgradeAll,
 }
 
 /// The lists of faults, the most promising first.
-const FAULTS: [(First, Second); 14] = [
+const FAULTS: [(First, Second); 15] = [
     (First::Nothing, Second::UpgradeAll),
     (First::Upgraded, Second::Nothing),
-    (First::Isolated, Second::Time),
+    (First::Isolated, Second::Failover),
     (First::Nothing, Second::RestartAll),
+    (First::Isolated, Second::Time),
     (First::Isolated, Second::Restart(Role::Hit)),
     (First::Isolated, Second::Nothing),
     (First::Nothing, Second::Restart(Role::Hit)),
@@ -128,6 +131,7 @@ impl<'a> ShortScenarios<'a> {
                     Second::Nothing => true,
                     // In lockstep, the timers of a program do not fire.
                     Second::Time => shape.store.is_some() || shape.time == Time::Virtual,
+                    Second::Failover => shape.has_leader(),
                     Second::Restart(_) => restarts,
                     Second::RestartAll => has_peers && shape.may_restart_all(max_down),
                     Second::UpgradeAll => {
@@ -300,6 +304,10 @@ impl Run<'_> {
                     .times(2)
                     .max(MIN_LONG_TIME),
             ),
+            Second::Failover => {
+                self.begin(FaultKind::Leader(LeaderFault::Partition))?;
+                self.builder.wait(start_time(self.shape));
+            }
             Second::Restart(role) => self.restart(&[self.node(role)])?,
             Second::RestartAll => self.restart(&all)?,
             Second::UpgradeAll => self.change(Change::Begin(
