@@ -79,6 +79,10 @@ const FAULTS: [(First, Second); 15] = [
     (First::Nothing, Second::Time),
 ];
 
+/// The most writes that race with a read, and how long the nodes then get no other request.
+const RACING_WRITES: u32 = 3;
+const RACE_TIME: Nanos = Nanos::from_millis(20);
+
 /// What a script does with its key in one phase.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Move {
@@ -193,6 +197,9 @@ impl<'a> ShortScenarios<'a> {
             Some(_) => Ok(()),
             None => run.take_moves(&scripts, phase),
         };
+        if self.add.is_none() && nodes > 1 {
+            run.race(scripts.len()).ok()?;
+        }
         run.play((first, second), requests).ok()?;
         Some(run.builder.finish().0)
     }
@@ -325,6 +332,29 @@ impl Run<'_> {
         if (first, second) == (First::Nothing, Second::Restart(Role::Hit)) {
             self.restart(&[hit])?;
         }
+        Ok(())
+    }
+
+    /// Adds the one script whose requests overlap, on the key at this position: a read, and at once a write at each of a few
+    /// nodes. The read finds replicas that all differ, and their repair meets the writes.
+    fn race(&mut self, position: usize) -> Result<(), StepError> {
+        let key = self.builder.plan.plain_key(position).as_str().to_owned();
+        let mut requests = vec![(Operation::Read, self.hit)];
+        for offset in (0..self.shape.nodes.min(RACING_WRITES)).rev() {
+            let (value, blind) = (self.value(), true);
+            let node = (self.hit + offset) % self.shape.nodes;
+            requests.push((Operation::Write { value, blind }, node));
+        }
+        for (operation, node) in requests {
+            self.builder.add(&Step::Request(Request {
+                operation,
+                key: key.clone(),
+                via: Some(node),
+                client: None,
+                nowait: true,
+            }))?;
+        }
+        self.builder.wait(RACE_TIME);
         Ok(())
     }
 
