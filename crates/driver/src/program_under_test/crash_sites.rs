@@ -250,8 +250,8 @@ impl CrashSites {
     /// The next plan with a crash.
     ///
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. If there are
-    /// peers, which would repair the damage, every other site begins with that one. The sites take turns: first those that were not hit, and of
-    /// these the beginning of the longest job, or else the rarest.
+    /// peers, which would repair the damage, a site begins with that one, apart from every other untried site. The sites take turns:
+    /// first those that were not hit, and of these the beginning of the longest job, or else the rarest.
     fn next_crash(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
@@ -282,7 +282,7 @@ impl CrashSites {
                 site.count,
             )
         })?;
-        if site.tries == 0 && shape.nodes > 1 {
+        if site.is_untried() && shape.nodes > 1 {
             site.first_ending = (self.plans + 1) % 2;
         }
         let turn = (site.first_ending + site.tries) % outages.len();
