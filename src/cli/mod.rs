@@ -121,7 +121,7 @@ enum Command {
     Node(node::Arguments),
     Verify(verify::Arguments),
     Generate(generate::Arguments),
-    Replay(replay::Arguments),
+    Replay(Box<replay::Arguments>),
     Keep(keep::Arguments),
     Merge(merge::Arguments),
     Ring(ring::Arguments),

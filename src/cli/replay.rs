@@ -209,15 +209,15 @@ impl Arguments {
             .map(ReplayersByFolder)
     }
 
-    /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
-    fn sources(&self, folder: &Path, line: &CommandLine) -> Result<Vec<CaseSource>, Failure> {
+    /// The options that its flags set.
+    fn overrides(&self) -> Result<Options, Failure> {
         let changes = FaultChanges::parse(&self.faults).map_err(Failure::usage)?;
         if changes == FaultChanges::default() && !self.faults.is_empty() {
             return Err(Failure::usage(
                 "--faults: a saved plan has its own faults; give +NAME or -NAME",
             ));
         }
-        let overrides = Options {
+        Ok(Options {
             added_faults: changes.added,
             declined_faults: changes.declined,
             node_names: self.node_names.clone(),
@@ -225,7 +225,12 @@ impl Arguments {
             nodes: self.nodes,
             claim: self.claim,
             ..self.setup.options()?
-        };
+        })
+    }
+
+    /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
+    fn sources(&self, folder: &Path, line: &CommandLine) -> Result<Vec<CaseSource>, Failure> {
+        let overrides = self.overrides()?;
         let subjects = match (&self.programs, self.store) {
             (Some(_), _) | (_, Some(_)) => Subjects::default(),
             (None, None) => self.selection.subjects(

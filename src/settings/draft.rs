@@ -187,10 +187,10 @@ impl Draft {
         text: &str,
         seed: u64,
     ) -> Result<Scenario, ScenarioError> {
-        let names: Vec<_> = (0..self.shape.nodes)
+        let nodes: Vec<_> = (0..self.shape.nodes)
             .map(|node| self.program.names.of(node))
             .collect();
-        let mut scenario = Scenario::read(text, &self.shape, &names, seed)?;
+        let mut scenario = Scenario::read(text, &self.shape, &nodes, seed)?;
         let subject = self.subject("", named, None);
         if self.shape.time == Time::Virtual {
             subject.fit(&mut scenario.plan, &self.shape);

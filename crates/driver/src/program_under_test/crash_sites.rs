@@ -75,8 +75,8 @@ struct Site {
     points: [CrashPoint; POINTS_PER_SITE],
     /// How a further crash may reach it.
     aim: Option<Aim>,
-    /// Whether one was aimed at it.
-    is_aimed_at: bool,
+    /// The number of those that were aimed at it.
+    further_tries: usize,
     /// The position of the ending of its first plan, from which on the endings take turns.
     first_ending: usize,
     /// The number of its occurrences in all runs.
@@ -102,7 +102,7 @@ impl Site {
 
     /// Whether no crash has hit it or was aimed at it.
     const fn is_untried(&self) -> bool {
-        !self.is_hit && self.tries == 0 && !self.is_aimed_at
+        !self.is_hit && self.tries == 0 && self.further_tries == 0
     }
 }
 
@@ -146,7 +146,7 @@ impl CrashSites {
                 points: std::array::from_fn(point),
                 aim: operations.aims.get(hash).copied(),
                 count: points.len(),
-                is_aimed_at: false,
+                further_tries: 0,
                 first_ending: 0,
                 tries: 0,
                 error_tries: 0,
@@ -329,7 +329,7 @@ impl CrashSites {
         open.order_by_key(|site| (!is_next(site), !site.is_untried(), site.points[0].nth));
         let aims = open.into_iter().take(MAX_FURTHER_SITES).filter_map(|site| {
             let is_of_interrupted_job = is_next(site);
-            site.is_aimed_at = true;
+            site.further_tries += 1;
             site.aim.map(|aim| Aim {
                 node: if is_of_interrupted_job {
                     node
@@ -398,7 +398,7 @@ mod tests {
                     is_of_interrupted_job: false,
                 }),
                 count: 1,
-                is_aimed_at: false,
+                further_tries: 0,
                 first_ending: 0,
                 tries: 0,
                 error_tries: 0,
@@ -422,7 +422,7 @@ mod tests {
     #[test]
     fn further_crashes_go_through_the_interrupted_job_on_its_node() {
         let faults = first_faults(Claim::Linearizable);
-        assert_eq!(faults[0], Outage::Crash.of(0, Some(1)));
-        assert_eq!(faults[3], Outage::Crash.of(0, Some(2)));
+        let crash = |nth| FaultKind::CrashAtFileOperation { node: 0, nth };
+        assert_eq!([&faults[0], &faults[3]], [&crash(1), &crash(2)]);
     }
 }

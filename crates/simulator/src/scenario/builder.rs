@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
+use sibcheck_base::outside::Name;
 use sibcheck_checkers::collections::Model;
 use sibcheck_clocks::Actor;
 
@@ -223,7 +224,7 @@ fn numbers<'w>(
 fn use_numbers(plan: &mut Plan) -> Vec<(String, i64)> {
     let mut stand_ins = Vec::new();
     if plan.program.is_some() && plan.has_keys() && number(plan.plain_key(0).as_str()).is_some() {
-        let keys = numbers(plan.keys.iter().map(|key| key.as_str()), &mut stand_ins);
+        let keys = numbers(plan.keys.iter().map(Name::as_str), &mut stand_ins);
         plan.keys = keys.iter().map(|key| key.to_string().into()).collect();
     }
     if plan.program.is_some() && plan.plain_value(0).is_number() {
