@@ -183,7 +183,9 @@ impl<S: Subject> KeptPlans<'_, S> {
         {
             return Ok(skipped);
         }
-        let may_be_of_another_program = self.declared.is_some() && !job.policy().has_own_cases;
+        let may_be_of_another_program = self.declared.is_some()
+            && !job.policy().has_own_cases
+            && !self.scenarios.contains_key(&case.path);
         match kept.replay(&subject, job.threads()) {
             Ok(Replay::Stale(why)) if may_be_of_another_program => {
                 Ok(Replay::Inconclusive(format!("stale: {why}")))

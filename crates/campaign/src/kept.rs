@@ -422,7 +422,7 @@ fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
     } else if !runs.iter().any(has_internal_faults) {
         Some("its disk fault or its action no longer happens")
     } else if runs.iter().all(|run| run.unused_fault(plan).is_some()) {
-        Some("a fault of its scenario does not happen")
+        Some("a fault of its scenario does not happen; replay names the line")
     } else if needs_faults && !runs.iter().copied().any(has_effective_fault) {
         Some("no fault touches a message, in the plan or in a variation")
     } else if runs.iter().any(has_verdict) {

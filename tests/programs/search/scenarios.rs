@@ -32,6 +32,13 @@ fn run(folder: &Path, command: &str, bug: &str, options: &str) -> CommandOutput 
     )
 }
 
+/// Moves the scenario of a folder among its kept cases.
+fn keep(folder: &Path) {
+    let kept = folder.join("sibcheck-plans");
+    fs::create_dir(&kept).unwrap();
+    fs::rename(folder.join("case.scenario"), kept.join("case.scenario")).unwrap();
+}
+
 /// Runs the command that a report has in the row of this label.
 fn run_row(folder: &Path, report: &CommandOutput, label: &str) -> CommandOutput {
     let row = report
@@ -49,12 +56,7 @@ fn a_scenario_fails_on_its_bug_and_runs_first_when_it_is_kept() {
     let folder = folder("kept", MISSED_DELETE);
     run(&folder, "replay", "", "--nodes 3 case.scenario").expect(0, &["valid"]);
     run(&folder, "replay", "forgets", "--nodes 3 case.scenario").expect(1, &["Lost write"]);
-    fs::create_dir(folder.join("sibcheck-plans")).unwrap();
-    fs::rename(
-        folder.join("case.scenario"),
-        folder.join("sibcheck-plans/case.scenario"),
-    )
-    .unwrap();
+    keep(&folder);
     run(
         &folder,
         "check",
@@ -84,7 +86,10 @@ fn a_held_message_is_overtaken_and_one_that_never_comes_tests_nothing() {
         steps.replace("update", "updtae"),
     )
     .unwrap();
-    run(&folder, "replay", "no-gossip", "--nodes 3 case.scenario").expect(3, &[]);
+    run(&folder, "replay", "no-gossip", "--nodes 3 case.scenario").expect(3, &["line 1"]);
+    keep(&folder);
+    let options = format!("{SEARCH} --nodes 3 --faults reorder --runs 1 --ops 20");
+    run(&folder, "check", "", &options).expect(3, &["does not happen"]);
 }
 
 #[test]
@@ -94,7 +99,7 @@ fn a_check_finds_a_forgotten_tombstone_and_prints_a_scenario_that_fails_too() {
     }
     let folder = folder("short", "");
     let options = format!("{SEARCH} --nodes 3 --faults partition --runs 1");
-    run(&folder, "check", "", &options).expect(0, &["VALID"]);
+    run(&folder, "check", "", &options).expect(0, &["VALID", "short scenarios"]);
     let report = run(&folder, "check", "forgets", &options).expect(1, &["step 20000"]);
     let saved = folder.join("sibcheck-results/program-seed-1/failure.scenario");
     let text = fs::read_to_string(saved).unwrap();
@@ -112,6 +117,7 @@ fn an_upgrade_that_loses_the_files_is_found_and_its_plan_needs_both_programs() {
     let options = format!("{SEARCH} --nodes 1 --runs 1 --upgrade-from 'python3 -SB store.py'");
     run(&folder, "check", "", &options).expect(0, &["upgrade"]);
     let report = run(&folder, "check", "renamed", &options).expect(1, &["upgrade"]);
+    assert!(!report.stdout.contains("missed"), "{report:?}");
     run_row(&folder, &report, "replay").expect(1, &[]);
     let alone =
         "replay --bin 'python3 -SB store.py renamed' sibcheck-results/program-seed-1/plan.json";

@@ -43,6 +43,9 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         if report.subjects.len() == 1 && levels.is_none() {
             add("faults", &faults(result))?;
         }
+        if let (Some(_), passed @ 1..) = (&result.program, result.tally.short_scenarios) {
+            add("passed", &count(passed, "short scenario"))?;
+        }
         if !result.limits.are_none() || result.shape.conditions.rate.is_some() {
             write_efficiency(result, &mut add)?;
         }

@@ -1112,6 +1112,8 @@ fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<his
         Address::Client(identity) => Party::Client(identity),
         Address::Node(node) => Party::Node(node),
     };
+    // A proof takes the count of a node that was down for the messages that it missed.
+    let is_triggered = record.was_triggered && !matches!(fault.what, FaultKind::Upgrade { .. });
     let affected = |message: &simulation::AffectedMessage| history::AffectedMessage {
         at: message.at.0,
         from: party(message.from),
@@ -1168,7 +1170,7 @@ fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<his
         },
         began: record.began?.0,
         ended: record.ended.map(|ended| ended.0),
-        messages: record.messages + u64::from(record.clock_used) + u64::from(record.was_triggered),
+        messages: record.messages + u64::from(record.clock_used) + u64::from(is_triggered),
         first: record.first.iter().map(affected).collect(),
         unsynced: record.unsynced,
     })

@@ -65,7 +65,7 @@ impl Plan {
                 Ok(vec![act])
             }
             (_, Some(dialect)) => wrong(format!(
-                "the dialect {dialect} has no such request: leave it out, or choose another with --dialect"
+                "the dialect {dialect} has no such request: leave this step out, or give a --dialect that has it"
             )),
             (_, None) => wrong("this store has no such request: leave it out"),
         }
