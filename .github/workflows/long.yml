@@ -37,7 +37,7 @@ jobs:
       SLICE: ${{ matrix.slice }}
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 && rustup default 1.100.1
       - name: Allow user namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: matrix.slice == 'server-bugs'

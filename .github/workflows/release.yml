@@ -15,7 +15,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 && rustup default 1.100.1
       - run: pipx install maturin
       - run: python3 packaging/build.py
       - run: packaging/test dist
@@ -42,7 +42,7 @@ jobs:
       contents: write
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
+      - run: rustup toolchain install 1.100.1 && rustup default 1.100.1
       - uses: actions/download-artifact@v7
         with:
           path: dist

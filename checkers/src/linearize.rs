@@ -71,7 +71,7 @@ pub(crate) struct Item {
 }
 
 /// The states after an operation; none if it is impossible.
-pub(crate) type Successors = SmallVec<[u32; 2]>;
+pub(crate) type Successors = SmallVec<u32, 2>;
 
 /// A state machine with numbered states.
 pub(crate) trait Transitions {
@@ -346,11 +346,11 @@ impl<'a> LinearizationSearch<'a> {
         from: &Configuration,
         stage: ExtensionStage,
         is_optional: bool,
-    ) -> SmallVec<[u32; 32]> {
+    ) -> SmallVec<u32, 32> {
         let pending = slice(&self.pending, from.pending);
         let item = |rank: u32| self.items[rank as usize];
         if stage == ExtensionStage::Urgent {
-            return SmallVec::from_slice(&pending[..1]);
+            return SmallVec::from(&pending[..1]);
         }
         if !is_optional {
             self.spent.steps += (pending.len() * pending.len() / 8) as u64;

@@ -63,7 +63,7 @@ struct LogMessage {
     /// The requests to send it.
     sent: Tries,
     /// The offsets at which it was shown, in order, each with the first operation that showed it there.
-    offsets: smallvec::SmallVec<[(u64, OpId); 1]>,
+    offsets: smallvec::SmallVec<(u64, OpId), 1>,
 }
 
 /// What an operation shows of a log.

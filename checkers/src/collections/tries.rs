@@ -9,9 +9,9 @@ use crate::history::{OpId, Status, TimeNs};
 #[derive(Default)]
 pub(super) struct Tries {
     /// All of them, also those that were refused.
-    pub(super) all: SmallVec<[OpId; 2]>,
+    pub(super) all: SmallVec<OpId, 2>,
     /// When those began that were not refused.
-    begun: SmallVec<[TimeNs; 2]>,
+    begun: SmallVec<TimeNs, 2>,
     /// When the last of these had ended; the end of time if one never did.
     over: TimeNs,
 }

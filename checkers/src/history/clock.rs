@@ -20,7 +20,7 @@ pub struct ReportedClock(Arc<Vector>);
 struct Vector {
     names: SortedNames,
     /// One for each name.
-    counters: SmallVec<[u64; 3]>,
+    counters: SmallVec<u64, 3>,
 }
 
 /// Sorted names. The inner box makes the outer pointer a thin one.
@@ -56,7 +56,7 @@ impl ReportedClock {
             assert!(names.windows(2).all(|pair| pair[0] < pair[1]));
             assert!(names.len() == counters.len() && !counters.contains(&0));
         }
-        let counters = SmallVec::from_slice(counters);
+        let counters = SmallVec::from(counters);
         Self(Arc::new(Vector { names, counters }))
     }
 

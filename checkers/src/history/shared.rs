@@ -9,11 +9,11 @@ use super::{Observation, OpId, Sibling};
 /// The provenance of a write: the operations whose answers its context was made of, mostly none or one. In the replica
 /// model it may include an [`Observation`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sources(SmallVec<[OpId; 2]>, Option<Box<Observation>>);
+pub struct Sources(SmallVec<OpId, 2>, Option<Box<Observation>>);
 
 impl Sources {
     /// The sources of a blind write.
-    pub const NONE: Self = Self(SmallVec::new_const(), None);
+    pub const NONE: Self = Self(SmallVec::new(), None);
 
     /// These sources, with what was observed of the replica that accepted the write.
     #[must_use]
@@ -37,7 +37,7 @@ impl Deref for Sources {
 
 impl From<&[OpId]> for Sources {
     fn from(sources: &[OpId]) -> Self {
-        Self(SmallVec::from_slice(sources), None)
+        Self(SmallVec::from(sources), None)
     }
 }
 

@@ -33,8 +33,11 @@ impl Transitions for Register<'_> {
         } else {
             1
         };
-        let after = self.states.after(state, effect);
-        Successors::from_buf_and_len([after.unwrap_or(0), 0], after.is_some().into())
+        let mut successors = Successors::new();
+        if let Some(after) = self.states.after(state, effect) {
+            successors.push(after);
+        }
+        successors
     }
 }
 

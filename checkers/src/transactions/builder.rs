@@ -46,7 +46,7 @@ pub struct Builder {
     is_list_by_key: Vec<Option<bool>>,
     texts: NameTable,
     /// Most generators count the writes of each key. These versions are found by key and value, and the others by hashing.
-    dense_versions: Vec<SmallVec<[u32; 4]>>,
+    dense_versions: Vec<SmallVec<u32, 4>>,
     sparse_versions: HashMap<(u32, Scalar), u32, FxBuildHasher>,
     tables: Tables,
     /// The first step of the open transaction.

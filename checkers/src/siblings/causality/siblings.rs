@@ -9,7 +9,7 @@ use crate::{
 
 /// The writes of an answer's siblings, in the order of the answer; `None` for a value out of thin
 /// air.
-pub(crate) struct SiblingWrites(SmallVec<[Option<Index>; 4]>);
+pub(crate) struct SiblingWrites(SmallVec<Option<Index>, 4>);
 
 impl SiblingWrites {
     pub(super) fn of(writes: impl Iterator<Item = Option<u32>>) -> Self {
@@ -46,13 +46,13 @@ impl SiblingWrites {
 
 /// The distinct writes that an answer returned, sorted.
 #[derive(PartialEq, Eq)]
-pub(crate) struct ReturnedWrites(SmallVec<[Index; 4]>);
+pub(crate) struct ReturnedWrites(SmallVec<Index, 4>);
 
 impl ReturnedWrites {
-    pub(super) const NOTHING: Self = Self(SmallVec::new_const());
+    pub(super) const NOTHING: Self = Self(SmallVec::new());
 
     pub(super) fn of(siblings: &SiblingWrites) -> Self {
-        let mut writes: SmallVec<_> = siblings.0.iter().flatten().copied().collect();
+        let mut writes: SmallVec<_, _> = siblings.0.iter().flatten().copied().collect();
         writes.sort_unstable();
         writes.dedup();
         Self(writes)

@@ -164,7 +164,14 @@ impl PartialEq<ExpectedLine<'_>> for Actual<'_> {
 
 fn align(expected: &[ExpectedLine<'_>], got: &[Actual<'_>]) -> Vec<LineComparison> {
     let mut steps = Replace::new(Capture::new());
-    let Ok(()) = lcs::diff(&mut steps, expected, 0..expected.len(), got, 0..got.len());
+    let Ok(()) = lcs::diff_deadline_raw(
+        &mut steps,
+        expected,
+        0..expected.len(),
+        got,
+        0..got.len(),
+        None,
+    );
     let mut lines = Vec::new();
     for step in steps.into_inner().into_ops() {
         let expected_run = &expected[step.old_range()];

@@ -109,7 +109,7 @@ impl HintCache {
                 .iter()
                 .copied()
                 .chain([name])
-                .collect::<SmallVec<[_; MAX_DEPTH]>>()
+                .collect::<SmallVec<_, MAX_DEPTH>>()
         };
         let hint = self
             .0

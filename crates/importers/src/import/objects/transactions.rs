@@ -60,7 +60,7 @@ struct Interpreter {
     null_is_unknown: bool,
 }
 
-fn steps(value: Raw<'_>) -> Option<SmallVec<[RecordedMicroOp<'_>; 4]>> {
+fn steps(value: Raw<'_>) -> Option<SmallVec<RecordedMicroOp<'_>, 4>> {
     value
         .is_array()
         .then(|| value.items().map(RecordedMicroOp::of).collect())?

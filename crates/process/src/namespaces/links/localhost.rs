@@ -51,10 +51,7 @@ impl Host {
             rule.header.dst_len = 32;
             rule.attributes.extend([
                 RuleAttribute::Destination(Ipv4Addr::LOCALHOST.into()),
-                RuleAttribute::DestinationPortRange(RulePortRange {
-                    start: port,
-                    end: port,
-                }),
+                RuleAttribute::DestinationPortRange(RulePortRange::new(port, port)),
             ]);
             self.call(Request::NewRule(rule), NLM_F_CREATE)?;
         }

@@ -15,7 +15,7 @@ use std::{
 };
 
 use netlink_packet_core::{
-    NLM_F_ACK, NLM_F_CREATE, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload,
+    Emitable, NLM_F_ACK, NLM_F_CREATE, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload,
 };
 use netlink_packet_route::{
     AddressFamily, RouteNetlinkMessage as Request,
@@ -30,8 +30,11 @@ use netlink_packet_route::{
         RouteProtocol, RouteScope, RouteType,
     },
 };
-use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
-use nix::sched::{CloneFlags, unshare};
+use netlink_sys::{Socket, SocketAddr};
+use nix::{
+    libc::NETLINK_ROUTE,
+    sched::{CloneFlags, unshare},
+};
 
 use super::{address_of, mac_address};
 
@@ -162,7 +165,7 @@ impl Host {
         far.attributes.push(namespace);
         near.attributes.push(LinkAttribute::LinkInfo(vec![
             LinkInfo::Kind(InfoKind::Veth),
-            LinkInfo::Data(InfoData::Veth(InfoVeth::Peer(far))),
+            LinkInfo::Data(InfoData::Veth(vec![InfoVeth::Peer(far)])),
         ]));
         self.call(Request::NewLink(near), NLM_F_CREATE)
             .map_err(|error| {
@@ -219,15 +222,12 @@ impl Host {
     /// A route to one address.
     fn host_route(&self, source: Ipv4Addr, destination: Ipv4Addr, device: u32) -> RouteMessage {
         let mut route = RouteMessage::default();
-        route.header = RouteHeader {
-            address_family: AddressFamily::Inet,
-            destination_prefix_length: 32,
-            table: RouteHeader::RT_TABLE_MAIN,
-            protocol: RouteProtocol::Static,
-            scope: RouteScope::Link,
-            kind: RouteType::Unicast,
-            ..RouteHeader::default()
-        };
+        route.header.address_family = AddressFamily::Inet;
+        route.header.destination_prefix_length = 32;
+        route.header.table = RouteHeader::RT_TABLE_MAIN;
+        route.header.protocol = RouteProtocol::Static;
+        route.header.scope = RouteScope::Link;
+        route.header.kind = RouteType::Unicast;
         route.attributes = vec![
             RouteAttribute::Destination(RouteAddress::Inet(destination)),
             RouteAttribute::PrefSource(RouteAddress::Inet(source)),
@@ -256,7 +256,7 @@ impl Host {
             route.header.table = table;
             if gateway != destination {
                 (route.header.scope, route.header.flags) =
-                    (RouteScope::Universe, RouteFlags::Onlink);
+                    (RouteScope::Universe, RouteFlags::OnLink);
                 route
                     .attributes
                     .push(RouteAttribute::Gateway(RouteAddress::Inet(gateway)));
@@ -287,14 +287,13 @@ impl Host {
     fn call(&self, request: Request, flags: u16) -> io::Result<()> {
         let mut message = NetlinkMessage::from(request);
         message.header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
-        message.finalize();
-        let mut bytes = vec![0; message.buffer_len()];
-        message.serialize(&mut bytes);
+        let mut bytes = Vec::new();
+        message.emit(&mut bytes).map_err(io::Error::other)?;
         self.netlink.send(&bytes, 0)?;
         let (bytes, _) = self.netlink.recv_from_full()?;
         let response = NetlinkMessage::<Request>::deserialize(&bytes).map_err(io::Error::other)?;
         match response.payload {
-            NetlinkPayload::Error(error) if error.code.is_some() => Err(error.to_io()),
+            NetlinkPayload::Error(error) if !error.is_ack() => Err(error.to_io()),
             _ => Ok(()),
         }
     }
