@@ -159,7 +159,8 @@ impl Decoder<'_> {
             let json = pointer.require(body)?;
             let clock = self.decode_version(pointer, json)?;
             version = version_of(&clock);
-            context = Some(clock).filter(|_| !(pointer.is_optional() && self.schema.is_opaque()));
+            let is_ignored = pointer.is_optional() && self.schema.is_opaque();
+            context = (!is_ignored).then_some(clock);
         } else if let Some(pointer) = &write.dot {
             let json = pointer.require(body)?;
             let dot = self.decode_dot(pointer, json)?;
