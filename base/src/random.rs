@@ -3,8 +3,6 @@
 //! The only generator is `ChaCha` with 8 rounds (`chacha20`), with one stream for each
 //! [`Purpose`]: drawing more numbers for one purpose never changes the numbers of another.
 
-use std::convert::Infallible;
-
 use chacha20::{
     ChaCha8Rng,
     rand_core::{Rng, SeedableRng, TryRng},
@@ -65,17 +63,17 @@ impl Clone for Random {
 
 /// For libraries that draw numbers themselves.
 impl TryRng for Random {
-    type Error = Infallible;
+    type Error = !;
 
-    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+    fn try_next_u32(&mut self) -> Result<u32, !> {
         self.0.try_next_u32()
     }
 
-    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+    fn try_next_u64(&mut self) -> Result<u64, !> {
         self.0.try_next_u64()
     }
 
-    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), !> {
         self.0.try_fill_bytes(bytes)
     }
 }

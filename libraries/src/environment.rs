@@ -12,7 +12,7 @@ const TOOLS: [&str; 5] = ["sibcheck", "pip", "setuptools", "pkg_resources", "whe
 /// active one, the active one of conda, the project's, and that of sibcheck in any case.
 pub(crate) fn python_for(adapter: &Path) -> PathBuf {
     // Not the resolved path: pipx links to an environment without the user's packages.
-    let started = env::args_os().next().map(PathBuf::from).unwrap_or_default();
+    let started = env::args_os().next().map_or_default(PathBuf::from);
     let own = started.ancestors().nth(2).map(Path::to_owned);
     let active = env::var_os("VIRTUAL_ENV").map(PathBuf::from);
     let of_project = project_folders(adapter)

@@ -191,8 +191,7 @@ impl ScriptFinding {
         }
         let texts = machine
             .execute(&calls, false)
-            .map(|execution| execution.results)
-            .unwrap_or_default();
+            .map_or_default(|execution| execution.results);
         let mut last = vec![None; self.events.len()];
         for ((step, now), text) in displayed.into_iter().zip(texts) {
             let text = shortened(text.as_str().unwrap_or_default());

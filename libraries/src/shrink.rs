@@ -208,7 +208,7 @@ fn with_step(script: &Script, at: usize, step: ScriptStep) -> Script {
 
 /// Numbers below `n`, from 0 by halving the distance.
 fn smaller(n: u64) -> impl Iterator<Item = u64> {
-    (0..u64::BITS - n.leading_zeros()).map(move |shift| n - (n >> shift))
+    (0..n.bit_width()).map(move |shift| n - (n >> shift))
 }
 
 /// The operation with fewer or narrower characters, or with lower numbers.

@@ -70,11 +70,7 @@ impl RunRecorder<'_> {
                 run.notes
                     .push(timeline::last_steps(checked, LAST_OPERATIONS, STEP_COLUMNS));
             }
-            let failure = observed
-                .breach
-                .as_ref()
-                .map(ToString::to_string)
-                .unwrap_or_default();
+            let failure = observed.breach.as_ref().map_or_default(ToString::to_string);
             let notes = timeline::notes(checked, &observed.trace).into_iter();
             run.notes
                 .extend(notes.filter(|note| !traceback::is_quoted_in(note, &failure)));

@@ -114,7 +114,7 @@ pub(crate) fn adapter(path: PathBuf, timeout: Option<Duration>) -> Adapter {
         timeout: timeout.unwrap_or(CALL_TIMEOUT),
         folder: PathBuf::new(),
         env: [].into(),
-        guard: std::env::current_exe().map(guard).unwrap_or_default(),
+        guard: std::env::current_exe().map_or_default(guard),
         watchdog: &OwnGuardian,
         interrupt: Interrupt::default(),
     }

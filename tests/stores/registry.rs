@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::{convert::Infallible, fs, io, sync::Arc};
+use std::{fs, io, sync::Arc};
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
@@ -91,7 +91,7 @@ impl Checkable for Forking {
 }
 
 impl Object for Forking {
-    type Error = Infallible;
+    type Error = !;
     const INVARIANTS: &[Invariant] = &[Invariant::Causality];
 
     fn info(history: &History<Self>) -> ObjectInfo {
@@ -103,7 +103,7 @@ impl Object for Forking {
             clock: history.header.clock,
         }
     }
-    fn check(_: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Infallible> {
+    fn check(_: &History<Self>, promise: Promise) -> Result<Verdict<Self>, !> {
         let violation = Violation {
             invariant: Invariant::Causality,
             key: 0,

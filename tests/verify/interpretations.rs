@@ -111,7 +111,7 @@ fn spelt(operations: &[RegisterCall], spelling: usize) -> String {
         } else {
             [200, 412, 503][status]
         };
-        let cell = |value: Option<u64>| value.map(|value| value.to_string()).unwrap_or_default();
+        let cell = |value: Option<u64>| value.map_or_default(|value| value.to_string());
         let conditional = |mut record: Json| {
             record
                 .as_object_mut()

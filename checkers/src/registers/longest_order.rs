@@ -49,7 +49,7 @@ impl LongestOrder {
         let mut tail = Vec::new();
         register.replay(&found, |op, value| {
             left -= 1;
-            tail.extend((left < last).then(|| (op, value.map(display::value).unwrap_or_default())));
+            tail.extend((left < last).then(|| (op, value.map_or_default(display::value))));
         });
         Self {
             last: tail,

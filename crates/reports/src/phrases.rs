@@ -207,8 +207,7 @@ pub(super) fn script_proof(replayed: &ReplayResult, case: &CaseFile) -> String {
     replayed
         .scripts
         .get(&case.path)
-        .map(ToString::to_string)
-        .unwrap_or_default()
+        .map_or_default(ToString::to_string)
 }
 
 /// The explanation for demands that fail on nodes of which none sent a message to another.

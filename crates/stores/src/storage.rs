@@ -3,8 +3,6 @@
 //! Writes and removals collect in a batch until the next sync makes them durable together. A crash loses an
 //! open batch, or all but a prefix of it ([`StoreNode::BATCHES_TEAR`]).
 
-use std::convert::Infallible;
-
 use sibcheck_base::{disk::Disk, time::Nanos};
 
 use super::{Effect, EffectsOf, RequestId, StoreNode};
@@ -89,27 +87,24 @@ pub fn apply_effects<N: StoreNode, S: Storage<N::Place, N::Record>>(
 }
 
 impl<P: Ord + Clone, R: Clone> Storage<P, R> for Disk<P, R> {
-    type Error = Infallible;
+    type Error = !;
 
-    fn write(&mut self, place: P, record: R) -> Result<(), Infallible> {
+    fn write(&mut self, place: P, record: R) -> Result<(), !> {
         Self::write(self, place, record);
         Ok(())
     }
 
-    fn remove(&mut self, place: P) -> Result<(), Infallible> {
+    fn remove(&mut self, place: P) -> Result<(), !> {
         Self::remove(self, place);
         Ok(())
     }
 
-    fn sync(&mut self) -> Result<(), Infallible> {
+    fn sync(&mut self) -> Result<(), !> {
         Self::sync(self);
         Ok(())
     }
 
-    fn recover(
-        &mut self,
-        start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>),
-    ) -> Result<(), Infallible> {
+    fn recover(&mut self, start: &mut dyn FnMut(&mut DurableRecords<'_, P, R>)) -> Result<(), !> {
         start(&mut Self::recover(self).map(|(place, record)| (place.clone(), record.clone())));
         Ok(())
     }

@@ -113,11 +113,7 @@ fn test(case: &TestInput<'_>) -> String {
                 statement.body.join(", ")
             ));
         }
-        let code = statement
-            .target
-            .map(|target| target + " = ")
-            .unwrap_or_default()
-            + &statement.code;
+        let code = statement.target.map_or_default(|target| target + " = ") + &statement.code;
         lines.push(match statement.times {
             1 => code,
             times => format!("for _ in range({times}):\n        {code}"),

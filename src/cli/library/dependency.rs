@@ -49,8 +49,7 @@ impl Dependency {
         let record: toml::Table = toml::from_str(record).ok()?;
         record.get("v1")?.as_table()?.keys().find_map(|package| {
             let (_, place) = package
-                .strip_prefix("sibcheck ")?
-                .strip_suffix(')')?
+                .strip_circumfix("sibcheck ", ')')?
                 .split_once("(git+")?;
             let (url, commit) = place
                 .rsplit_once('#')

@@ -231,8 +231,9 @@ fn syntax_error(code: &str) -> String {
 
 /// A problem with the line and the column at which a part of the code begins.
 fn located(code: &str, part: &str, problem: &str) -> String {
-    let offset = part.as_ptr().addr().wrapping_sub(code.as_ptr().addr());
-    let before = code.get(..offset).unwrap_or(code);
+    let before = code
+        .substr_range(part)
+        .map_or(code, |range| &code[..range.start]);
     let line = before.split('\n').count();
     let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
     format!("line {line}, column {column}: {problem}")

@@ -33,7 +33,7 @@ pub(super) struct Actors<'h> {
 impl<'h> Actors<'h> {
     pub(super) fn add(&mut self, version: &'h Version) {
         let (clock, dot) = parts(version);
-        let entries = clock.map(ReportedClock::entries).unwrap_or_default();
+        let entries = clock.map_or_default(ReportedClock::entries);
         self.largest = entries
             .counters()
             .iter()

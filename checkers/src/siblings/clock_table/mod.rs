@@ -115,7 +115,7 @@ impl<'h> ClockTable<'h> {
         for reported in reported {
             let (clock, dot) = reported.map_or((None, None), |(version, _)| parts(version));
             let mut sum = 0_u64;
-            let entries = clock.map(ReportedClock::entries).unwrap_or_default();
+            let entries = clock.map_or_default(ReportedClock::entries);
             let own = columns.of(entries.names(), &actors).iter();
             rows.push(own.zip(entries.counters()).map(|(column, counter)| {
                 sum = sum.saturating_add(*counter);
@@ -342,7 +342,7 @@ impl Counters {
         cov_mark::hit!(counters_exceed_32_bits);
         let counters = versions.flat_map(|version| {
             let (clock, dot) = parts(version);
-            let entries = clock.map(ReportedClock::entries).unwrap_or_default().iter();
+            let entries = clock.map_or_default(ReportedClock::entries).iter();
             let dot = dot.map(|(_, counter)| counter);
             entries.map(|(_, counter)| *counter).chain(dot)
         });

@@ -65,7 +65,7 @@ pub(super) fn text(history: &RegisterHistory) -> String {
     let mut text = format!("initially {}\n", value(history.tables.initial));
     for operation in &history.operations {
         let action = match operation.action {
-            Action::Read(returned) => format!("read {}", returned.map(value).unwrap_or_default()),
+            Action::Read(returned) => format!("read {}", returned.map_or_default(value)),
             Action::Write(written) => format!("write {}", value(written)),
             Action::Append(added) => format!("append {}", value(added)),
             Action::CompareAndSet {

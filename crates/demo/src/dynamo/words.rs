@@ -99,7 +99,7 @@ fn found(play: &Play, result: &RequestResult, status: Status, read: &Read) -> St
         let wanted = play.quorums().reads;
         return format!("failed: {} answered in time", too_few(wanted));
     }
-    let context = read.context.as_ref().map(clock).unwrap_or_default();
+    let context = read.context.as_ref().map_or_default(clock);
     let siblings: Vec<String> = read.siblings.iter().map(sibling).collect();
     match siblings.as_slice() {
         [] => "nothing".to_owned(),
@@ -169,7 +169,7 @@ pub(super) fn nodes(play: &Play, width: usize) -> String {
             how.push("no member".to_owned());
         }
         how.extend(hears(play.groups(), node));
-        let suspected = found.map(|found| found.suspected).unwrap_or_default();
+        let suspected = found.map_or_default(|found| found.suspected);
         if !suspected.is_empty() {
             how.push(format!("suspects {}", listed(suspected)));
         }

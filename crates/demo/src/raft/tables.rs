@@ -34,7 +34,7 @@ pub(super) fn table_row(columns: &str, text: &str, width: usize) -> String {
 
 /// What each node does, how far its log goes, and what it has of a key.
 pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
-    let name = key.map(display::key).unwrap_or_default();
+    let name = key.map_or_default(display::key);
     let mut text = table_row("  node role        term   log committed", &name, width);
     for (node, found) in (0..).zip(play.inspected(key.unwrap_or_default())) {
         let name = node_name(node).to_string();

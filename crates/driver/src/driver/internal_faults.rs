@@ -163,8 +163,7 @@ impl<W: Workload> External<'_, W> {
         let report = member
             .process
             .as_mut()
-            .map(Process::take_disk_report)
-            .unwrap_or_default();
+            .map_or_default(Process::take_disk_report);
         if report.has_struck {
             let planned = member.disk.error.take();
             member.disk.has_failed = true;

@@ -205,8 +205,7 @@ impl<'a> ModelEvent<'a> {
     pub(super) fn function(&self) -> CompactString {
         let name = self
             .get(REQUEST, Role::Function)
-            .map(Raw::as_name)
-            .unwrap_or_default();
+            .map_or_default(Raw::as_name);
         let is_long = name.contains(['-', '_']);
         if is_long && Function::is_swap(&name) {
             "cas".into()

@@ -267,9 +267,7 @@ impl<'d> Schema<'d> {
             return *number;
         }
         let outer = parent.map(|parent| &self.paths[parent]);
-        let text = outer
-            .map(|outer| outer.text.clone() + separator)
-            .unwrap_or_default()
+        let text = outer.map_or_default(|outer| outer.text.clone() + separator)
             + spelling.trim_start_matches(':');
         let name = last_name(spelling);
         let depth = outer.map_or(0, |outer| outer.depth + 1);

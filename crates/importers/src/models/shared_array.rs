@@ -24,9 +24,7 @@ pub(super) struct SharedArrays {
 impl SharedArrays {
     /// Makes room for an index. It has to be called before the first change.
     pub(super) fn allow(&mut self, index: u32) {
-        self.height = self
-            .height
-            .max((u32::BITS - index.leading_zeros()).div_ceil(2));
+        self.height = self.height.max(index.bit_width().div_ceil(2));
     }
 
     pub(super) fn bytes(&self) -> u64 {

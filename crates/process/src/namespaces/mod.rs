@@ -185,10 +185,7 @@ impl Namespaces {
             NAMESPACE_COMMAND.to_owned(),
             "launch".to_owned(),
             // The host name, for a program from which the machine is hidden.
-            launch
-                .tracing
-                .map(|_| self.names[node].clone())
-                .unwrap_or_default(),
+            launch.tracing.map_or_default(|_| self.names[node].clone()),
             self.supervisor.clone(),
             self.descriptors[node].clone(),
             own.unwrap_or_default(),

@@ -109,16 +109,12 @@ impl Process {
     pub fn take_disk_report(&mut self) -> DiskReport {
         self.tracer
             .as_mut()
-            .map(Tracer::take_disk_report)
-            .unwrap_or_default()
+            .map_or_default(Tracer::take_disk_report)
     }
 
     /// Takes the sites of the file operations since the last call. A *site* is a number that is equal for operations of one kind.
     pub fn take_sites(&mut self) -> Vec<u64> {
-        self.tracer
-            .as_mut()
-            .map(Tracer::take_sites)
-            .unwrap_or_default()
+        self.tracer.as_mut().map_or_default(Tracer::take_sites)
     }
 
     /// Lets all that a traced program has written so far survive a power loss.
@@ -164,10 +160,7 @@ impl Process {
 
     /// A phrase for each file that [`Process::lose_power`] has reverted.
     pub fn reverted_files(&self) -> Vec<String> {
-        self.tracer
-            .as_ref()
-            .map(Tracer::reverted_files)
-            .unwrap_or_default()
+        self.tracer.as_ref().map_or_default(Tracer::reverted_files)
     }
 
     /// Simulates a power loss after the program was killed: reverts its folder to the durable state. Returns how many

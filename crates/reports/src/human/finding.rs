@@ -133,11 +133,7 @@ fn write_context(
 ) -> fmt::Result {
     let causes = timeline::causes(&*proof.run.history, &proof.trace);
     // The failure of a node quotes the end of its log.
-    let failure = proof
-        .breach
-        .as_ref()
-        .map(ToString::to_string)
-        .unwrap_or_default();
+    let failure = proof.breach.as_ref().map_or_default(ToString::to_string);
     let is_new = |cause: &&String| !traceback::is_quoted_in(cause, &failure);
     write_notes(
         out,

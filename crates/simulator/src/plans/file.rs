@@ -188,12 +188,12 @@ mod tests {
         assert_eq!(far, "clients[0][0].key is 3, but must be between 0 and 2");
         let write = |plan: &mut Plan| {
             plan.program = Some(Dialect::Kv);
-            for client in 0..2 {
-                plan.clients[client].truncate(1);
-                plan.clients[client][0].key = 0;
-                plan.clients[client][0].act = siblings::Act::Resolve { value: 1 }.into();
-            }
             plan.clients.truncate(2);
+            for client in &mut plan.clients {
+                client.truncate(1);
+                client[0].key = 0;
+                client[0].act = siblings::Act::Resolve { value: 1 }.into();
+            }
         };
         let twice = message(&write);
         assert!(

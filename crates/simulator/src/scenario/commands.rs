@@ -233,9 +233,10 @@ fn transaction(line: &Line<'_>) -> Parsed {
             .find(|(name, _)| *name == word)
             .map(|(_, verb)| *verb)
     };
-    let pairs = line.rest.chunks_exact(2);
+    let (pairs, _) = line.rest.as_chunks();
     let steps: Vec<_> = pairs
-        .map_while(|pair| Some((verb(&pair[0])?, pair[1].clone())))
+        .iter()
+        .map_while(|[word, key]| Some((verb(word)?, key.clone())))
         .collect();
     if !(1..=MAX_TXN_LENGTH.into()).contains(&steps.len()) {
         return wrong(format!(

@@ -21,10 +21,7 @@ pub fn key_of(json: &Json) -> Key {
 /// The position of a key in the key space.
 pub(super) fn position(key: &Key) -> Cow<'_, str> {
     let text = key.as_str();
-    match text
-        .strip_prefix('"')
-        .and_then(|rest| rest.strip_suffix('"'))
-    {
+    match text.strip_circumfix('"', '"') {
         Some(content) if !content.contains('\\') => content.into(),
         Some(_) => serde_json::from_str(text).map_or(text.into(), Cow::Owned),
         None => text.into(),

@@ -77,7 +77,7 @@ impl ProbeNode {
         line: &StdoutLine,
     ) -> Result<Vec<Map<String, Json>>, NodeFailure> {
         match self.framer.push(line) {
-            Ok(frame) => Ok(frame.map(|frame| frame.objects).unwrap_or_default()),
+            Ok(frame) => Ok(frame.map_or_default(|frame| frame.objects)),
             Err(malformed) => Err(failures::of_malformed(&self.name, &malformed)),
         }
     }

@@ -204,7 +204,7 @@ impl<W: Workload> External<'_, W> {
         let sockets = self.transport.relayed_mut()?;
         sockets.relay.set_up(node, |peer| {
             let process = self.members[peer as usize].process.as_ref();
-            process.map(Process::keepalive_ports).unwrap_or_default()
+            process.map_or_default(Process::keepalive_ports)
         });
         Some(sockets.taps[node as usize].clone())
     }

@@ -1,6 +1,6 @@
 //! The fields of one event or record, by their columns.
 
-use std::{borrow::Cow, convert::Infallible, fmt};
+use std::{borrow::Cow, fmt};
 
 use compact_str::CompactString;
 use hashbrown::HashMap;
@@ -128,7 +128,7 @@ impl Fields {
     ) -> bool {
         let Ok(is_new) = self.add_with(name, spelled, |text| {
             text.push_str(value.0);
-            Ok::<(), Infallible>(())
+            Ok::<(), !>(())
         });
         is_new
     }

@@ -115,9 +115,7 @@ impl Parts<'_> {
             line,
             time,
             kind: EventKind::Invoke,
-            client: client
-                .map(|client| Key::of(client, true).name)
-                .unwrap_or_default(),
+            client: client.map_or_default(|client| Key::of(client, true).name),
             function: Some(Function::Operation),
             key: None,
             node: None,

@@ -47,7 +47,7 @@ fn is_number(text: &str) -> bool {
 /// A step with its session and transaction.
 fn plume_step(line: &str) -> Option<(SessionMicroOp<'_>, &str, i64)> {
     let (verb, rest) = line.split_at_checked(1)?;
-    let mut rest = rest.strip_prefix('(')?.strip_suffix(')')?;
+    let mut rest = rest.strip_circumfix('(', ')')?;
     // The fields are too short for a vectorized search to pay.
     let mut field = || {
         let comma = rest.bytes().position(|byte| byte == b',')?;

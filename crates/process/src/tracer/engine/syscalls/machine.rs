@@ -90,8 +90,7 @@ pub(super) fn change_group(tracer: &mut Tracer, _: &Call) -> Decision {
 pub(super) fn copy_statistics(tid: i32, path: &[u8]) -> Option<String> {
     let process = match str::from_utf8(path)
         .ok()?
-        .strip_prefix("/proc/")?
-        .strip_suffix("/stat")?
+        .strip_circumfix("/proc/", "/stat")?
     {
         "self" => own_id(tid)?,
         other => other.parse().ok()?,
