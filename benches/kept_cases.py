@@ -7,6 +7,8 @@ PROGRAMS.json is a list of objects with a "name", the "flags" of check, and the 
 its "edits" (a list) and of its "fix". Findings in the work folder are reused.
 """
 
+from __future__ import annotations
+
 import argparse
 import json
 import shlex

@@ -4,6 +4,8 @@
     repeatability.py [--times 50] [--busy 4] SIBCHECK --bin COMMAND [OPTIONS OF CHECK]
 """
 
+from __future__ import annotations
+
 import argparse
 import contextlib
 import hashlib

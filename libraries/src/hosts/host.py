@@ -72,7 +72,7 @@ def snapshot(value: Any) -> Any:
     """Copies a result, which later calls may change."""
     if isinstance(value, enum.Enum) and not isinstance(value, str):
         return value.name
-    if type(value) is list and all([type(item) is str for item in value]):
+    if type(value) is list and all(type(item) is str for item in value):
         return value[:]
     try:
         return json.loads(encode(value))

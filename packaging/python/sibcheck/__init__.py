@@ -114,7 +114,7 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
         # An adapter can import whatever the test can. Node programs keep their own path.
         environment["SIBCHECK_PYTHONPATH"] = os.pathsep.join(map(os.path.abspath, sys.path))
     words += ["--", *(os.fspath(path) for path in paths)] if paths else []
-    done = subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", errors="replace")
+    done = subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", errors="replace", check=False)
     if done.returncode != 0:
         report = done.stdout + (_shell_setup() if done.returncode == 1 else done.stderr)
         error = CheckFailed(report.strip() or f"sibcheck exited with {done.returncode}: {done.stderr}")
