@@ -13,6 +13,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install 1.100.1 --component clippy,rustfmt && rustup default 1.100.1
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Allow user namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: bash .ci/run

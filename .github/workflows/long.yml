@@ -38,6 +38,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install 1.100.1 && rustup default 1.100.1
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Allow user namespaces
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - if: matrix.slice == 'server-bugs'

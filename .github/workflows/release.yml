@@ -16,6 +16,9 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install 1.100.1 && rustup default 1.100.1
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: pipx install maturin
       - run: python3 packaging/build.py
       - run: packaging/test dist

@@ -21,7 +21,7 @@ pub(crate) const JAVASCRIPT_VALUES: &str = include_str!("hosts/values.mjs");
 pub enum Language {
     /// Python 3.8 or later.
     Python,
-    /// JavaScript or TypeScript, on Node.js 18 or later.
+    /// JavaScript or TypeScript, on Node.js 26 or later.
     JavaScript,
 }
 

@@ -71,16 +71,10 @@ const seedRandom = replaceRandom();
 const files = new Set();
 packagesOf(path, files);
 const isTypeScript = [...files].some((file) => /\.[cm]?ts$/i.test(file)) || /\.[cm]?ts$/i.test(path);
-const hasTsx = Boolean(manifestOf("tsx", path));
-const loader = isTypeScript && hasTsx ? pathToFileURL(createRequire(path).resolve("tsx")).href : null;
+// Node.js only removes types. tsx also compiles enums and the like.
+const loader = isTypeScript && manifestOf("tsx", path) ? pathToFileURL(createRequire(path).resolve("tsx")).href : null;
 if (loader) await import(loader);
-const loaded = await import(pathToFileURL(path).href).catch((error) => {
-  if (error?.code !== "ERR_UNKNOWN_FILE_EXTENSION") throw error;
-  if (loader || !/\.[cm]?ts"/.test(error.message)) throw error;
-  const remedy = hasTsx ? "an adapter that tsx loads: name it .mts" : "tsx in the project: npm install --save-dev tsx";
-  console.error(`TypeScript needs Node.js 22.18 or later, or ${remedy}`);
-  process.exit(1);
-});
+const loaded = await import(pathToFileURL(path).href);
 // A compiler wraps the default export of CommonJS once more.
 const exported = { ...((loaded.default?.__esModule && loaded.default.default) || (loaded.default ?? loaded)) };
 const adapter = exported.step && "initial" in exported && !exported.new ? sequential(exported) : exported;
