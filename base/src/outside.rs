@@ -19,6 +19,7 @@ use std::{
 
 use compact_str::CompactString;
 use serde::{Deserialize, Serialize};
+use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
 /// Untrusted text. When printed, characters that act are escaped. O(length).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -185,18 +186,15 @@ pub fn write_units(out: &mut impl Write, letter: char) -> fmt::Result {
         .try_for_each(|unit| write!(out, "\\u{unit:04x}"))
 }
 
-/// True when a character does something to the text around it instead of being readable. The
-/// standard library decides what is readable: its `escape_debug` leaves such characters unchanged.
+/// True when a character does something to the text around it instead of being readable.
 pub fn acts(letter: char) -> bool {
     if letter.is_ascii() {
         return letter.is_ascii_control();
     }
-    // The character is tested after a letter, since `escape_debug` would escape a combining mark at
-    // the start.
-    let mut behind_a_letter = [b'a'; 5];
-    let length = 1 + letter.encode_utf8(&mut behind_a_letter[1..]).len();
-    let text = std::str::from_utf8(&behind_a_letter[..length]).unwrap_or_default();
-    !text.escape_debug().skip(1).eq([letter])
+    matches!(
+        letter.general_category_group(),
+        GeneralCategoryGroup::Separator | GeneralCategoryGroup::Other
+    )
 }
 
 /// The path of a file, safe to print.
@@ -256,6 +254,7 @@ mod tests {
                 "\\u200b\\u200d\\u2060\\ufeff\\u00ad",
             ),
             ("\u{e0041}", "\\udb40\\udc41"),
+            ("\u{a0}\u{378}\u{e000}", "\\u00a0\\u0378\\ue000"),
         ] {
             assert_eq!(Outside(text).to_string(), printed);
             assert_eq!(Name::from(text).to_string(), printed);
