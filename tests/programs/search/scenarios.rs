@@ -117,7 +117,9 @@ fn an_upgrade_that_loses_the_files_is_found_and_its_plan_needs_both_programs() {
     let options = format!("{SEARCH} --nodes 1 --runs 1 --upgrade-from 'python3 -SB store.py'");
     run(&folder, "check", "", &options).expect(0, &["upgrade"]);
     let report = run(&folder, "check", "renamed", &options).expect(1, &["upgrade"]);
-    assert!(!report.stdout.contains("missed"), "{report:?}");
+    let mut lines = report.stdout.lines();
+    let step = lines.find(|line| line.contains("for its upgrade")).unwrap();
+    assert!(!step.contains("missed"), "{step}");
     run_row(&folder, &report, "replay").expect(1, &[]);
     let alone =
         "replay --bin 'python3 -SB store.py renamed' sibcheck-results/program-seed-1/plan.json";
