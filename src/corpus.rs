@@ -20,7 +20,7 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_base::{files, outside, sorting::Order};
 use sibcheck_campaign::{
-    Assumptions, Breach, ObservedRun, Purpose, RunError, Subject, annotation,
+    Assumptions, Breach, ObservedRun, Purpose, RunError, Subject,
     kept::{UNTESTED_PATTERN, not_tested},
     logs::{PatternCount, anomaly_of},
 };
@@ -239,15 +239,11 @@ impl SavedCase {
     /// fails.
     pub fn check(&self, program: Option<&Program>) -> Result<CaseVerdict, CorpusError> {
         let program = &|_: &mut _| program.cloned();
-        let result = self.check_with(&mut PlanRunner {
+        self.check_with(&mut PlanRunner {
             program,
             purpose: Purpose::Search,
             run: None,
             log_counts: Vec::new(),
-        })?;
-        Ok(CaseVerdict {
-            trace: annotation::events(&result.trace).collect(),
-            ..result
         })
     }
 
@@ -455,7 +451,7 @@ impl SavedCase {
                 outcome: Outcome::Unknown,
                 as_expected: true,
                 evidence: None,
-                trace: String::new(),
+                trace: Vec::new(),
             });
         };
         let mut input = case.input.join("\n");
@@ -481,7 +477,7 @@ impl SavedCase {
             outcome,
             as_expected: outcome == Outcome::Valid,
             evidence: None,
-            trace: String::new(),
+            trace: Vec::new(),
         })
     }
 }
@@ -494,7 +490,7 @@ pub(crate) fn plain_result(outcome: Outcome, found: String) -> CaseVerdict {
         outcome,
         as_expected: outcome == Outcome::Valid,
         evidence: None,
-        trace: String::new(),
+        trace: Vec::new(),
     }
 }
 
@@ -528,7 +524,7 @@ pub(crate) fn compare(
         as_expected: checked.verdict().outcome == outcome
             && invariants.iter().all(|name| violated.contains(name)),
         evidence: Some(Arc::clone(checked)),
-        trace: String::new(),
+        trace: Vec::new(),
     }
 }
 
@@ -558,7 +554,7 @@ fn check_fuzz_input(target: &str, bytes: &[u8]) -> CaseVerdict {
         },
         as_expected: held,
         evidence: None,
-        trace: String::new(),
+        trace: Vec::new(),
     }
 }
 

@@ -408,15 +408,10 @@ impl Arguments {
     }
 
     fn logging(&self) -> Option<Logging> {
-        let events: &[&str] = match (self.log_net_send, self.log_net_recv) {
-            (true, true) => &["sent", "delivered"],
-            (true, false) => &["sent"],
-            (false, true) => &["delivered"],
-            (false, false) => &[],
-        };
-        (self.log_stderr || !events.is_empty()).then_some(Logging {
+        (self.log_stderr || self.log_net_send || self.log_net_recv).then_some(Logging {
             stderr: self.log_stderr,
-            events,
+            sent: self.log_net_send,
+            delivered: self.log_net_recv,
             print: output::note,
         })
     }

@@ -423,7 +423,7 @@ fn expect_failure(
         outcome: verdict.0.map_or(Outcome::Violated, |result| result.outcome),
         as_expected: kept.state == KeptState::Known,
         evidence: None,
-        trace: String::new(),
+        trace: Vec::new(),
     };
     (Ok(result), None)
 }

@@ -8,12 +8,13 @@ use std::{
 };
 
 use sibcheck_base::{files, outside};
-use sibcheck_campaign::{ObservedRun, annotation, kept};
+use sibcheck_campaign::{ObservedRun, kept};
 
 use sibcheck_reports::{json, page, timeline};
 use sibcheck_results::SCENARIO_FILE;
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::plans::{InvariantName, Plan};
+use sibcheck_simulator::trace;
 
 use crate::corpus::{
     LOG_EXTENSION, PAGE_FILE, TIMELINE_FILE, TRACE_FILE, TRAFFIC_FILE, VERDICT_FILE,
@@ -153,10 +154,7 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Ve
     let mut files: Vec<File> = vec![
         (PLAN_FILE.to_owned(), bytes_of(plan)?),
         (HISTORY_FILE.to_owned(), history),
-        (
-            TRACE_FILE.to_owned(),
-            annotation::events(trace).collect::<String>().into_bytes(),
-        ),
+        (TRACE_FILE.to_owned(), trace::text(trace).into_bytes()),
         (
             TIMELINE_FILE.to_owned(),
             timeline::text(&*run.history, trace).into_bytes(),

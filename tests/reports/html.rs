@@ -19,7 +19,11 @@ use sibcheck_checkers::{
 use sibcheck_reports::picture::{
     Fate, Picture, Reason, Replacement, Scope, SpanKind, States, Trace, Versions, Way,
 };
-use sibcheck_simulator::{nodes::StoreUnderTest, plans::Plan};
+use sibcheck_simulator::{
+    nodes::StoreUnderTest,
+    plans::Plan,
+    trace::{self, MessageEvent, TraceEvent},
+};
 use sibcheck_stores::Store;
 
 use crate::support::{empty_folder, root, search};
@@ -297,7 +301,7 @@ fn a_recorded_register_shows_its_longest_valid_order() {
 }
 
 /// The run of a plan of the corpus, and its trace.
-fn traced(name: &str) -> (CheckedRun, String) {
+fn traced(name: &str) -> (CheckedRun, Vec<TraceEvent>) {
     let text = fs::read_to_string(root().join("corpora/plans").join(name)).unwrap();
     let plan = Plan::read(&text).unwrap();
     let observed = StoreUnderTest::from(plan.store.unwrap())
@@ -308,8 +312,8 @@ fn traced(name: &str) -> (CheckedRun, String) {
 
 #[test]
 fn a_picture_has_lanes_messages_faults_and_reasons() {
-    let (run, text) = traced("ack-before-durable-crash-before-sync.json");
-    let trace = Trace::read(&text, &*run.history);
+    let (run, events) = traced("ack-before-durable-crash-before-sync.json");
+    let trace = Trace::read(&events, &*run.history);
     let picture = Picture::of(
         &*run.history,
         Some(0),
@@ -439,19 +443,27 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
         history: history.into(),
         verdict,
     };
-    let message = |event: &str, ns: u64, to: &str, number: u32| {
+    let message = |fate, ns, to: &str| {
         let body = json!({"type": "pass_on", "msg_id": 7, "messages": [7]});
-        json!({"ns": ns, "event": event, "how": (event == "lost").then_some("cut"), "from": "n1", "to": to,
-            "number": number, "message": {"src": "n1", "dest": to, "body": body}})
-        .to_string()
+        let message = json!({"src": "n1", "dest": to, "body": body});
+        TraceEvent::Message(MessageEvent {
+            ns,
+            fate,
+            from: "n1".into(),
+            to: to.into(),
+            number: Some(1),
+            kind: None,
+            message: serde_json::value::to_raw_value(&message).unwrap(),
+            is_omitted: false,
+        })
     };
     let trace = [
-        message("sent", 2, "n2", 1),
-        message("sent", 2, "n3", 1),
-        message("delivered", 5, "n2", 1),
-        message("lost", 6, "n3", 1),
+        message(trace::Fate::Sent, 2, "n2"),
+        message(trace::Fate::Sent, 2, "n3"),
+        message(trace::Fate::Delivered, 5, "n2"),
+        message(trace::Fate::Cut, 6, "n3"),
     ];
-    let trace = Trace::read(&trace.join("\n"), &checked);
+    let trace = Trace::read(&trace, &checked);
     let way = Way::of(&checked, 0, &trace).unwrap();
     assert_eq!((way.value.as_str(), way.first.as_str()), ("7", "n1"));
     let hops: Vec<_> = way
@@ -461,30 +473,6 @@ fn the_way_of_a_value_ends_where_its_messages_did() {
         .collect();
     assert_eq!(hops, [("n1", "n2", 5)]);
     assert_eq!(way.missed, [("n3".to_owned(), vec![Fate::Cut])]);
-}
-
-#[test]
-fn traces_of_earlier_versions_are_read() {
-    let (run, text) = traced("ack-before-durable-crash-before-sync.json");
-    let old: Vec<String> = text
-        .lines()
-        .map(|line| {
-            let mut line: serde_json::Value = serde_json::from_str(line).unwrap();
-            let fields = line.as_object_mut().unwrap();
-            fields.remove("how");
-            fields.remove("number");
-            line.to_string()
-        })
-        .collect();
-    let [new, old] = [text, old.join("\n")].map(|text| Trace::read(&text, &*run.history).messages);
-    assert_eq!(new.len(), old.len());
-    let arrived = |messages: &[sibcheck_reports::picture::TraceMessage]| -> Vec<_> {
-        messages
-            .iter()
-            .map(|message| (message.sent, message.ended, message.fate.arrives()))
-            .collect()
-    };
-    assert_eq!(arrived(&new), arrived(&old));
 }
 
 #[test]

@@ -11,6 +11,7 @@ use sibcheck_simulator::{
     nodes::{SimulatedRegionNode, StoreUnderTest},
     plans::Plan,
     runner::{Behaviours, RecordedRun, drive_store, explore_store},
+    trace::TraceEvent,
     workloads::{Collections, Registers, Siblings, siblings::TaggedValue},
 };
 use sibcheck_stores::{transaction_store::TransactionStore, with_store};
@@ -51,7 +52,11 @@ macro_rules! drive {
 }
 
 /// Runs a plan on a built-in store. If `traced`, the text has one JSON object per message; otherwise it is empty.
-pub fn run_store(store: StoreUnderTest, plan: &Plan, traced: bool) -> (AnyRecordedRun, String) {
+pub fn run_store(
+    store: StoreUnderTest,
+    plan: &Plan,
+    traced: bool,
+) -> (AnyRecordedRun, Vec<TraceEvent>) {
     drive!(store, drive_store(store, plan, traced))
 }
 

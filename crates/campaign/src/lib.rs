@@ -6,7 +6,6 @@
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
-pub mod annotation;
 mod assumptions;
 mod capabilities;
 mod checked_run;

@@ -1,6 +1,7 @@
 //! A built-in store as the subject of a campaign.
 
 use sibcheck_built_in::{AnyRecordedRun, explore, run_store};
+use sibcheck_simulator::trace::TraceEvent;
 use sibcheck_simulator::{
     nodes::StoreUnderTest,
     plans::{Plan, Shape},
@@ -17,7 +18,7 @@ fn run_and_check(
     store: StoreUnderTest,
     plan: &Plan,
     traced: bool,
-) -> Result<(CheckedRun, String), RunError> {
+) -> Result<(CheckedRun, Vec<TraceEvent>), RunError> {
     let (recorded, trace) = run_store(store, plan, traced);
     Ok((check(plan, recorded)?, trace))
 }

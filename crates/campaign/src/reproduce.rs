@@ -18,10 +18,11 @@ use sibcheck_simulator::{
     plans::{self, LogPattern, Plan, ShrinkHints, ShrinkResult, Shrinker, StepPosition, Time},
     runner::Stall,
     simulation::{FaultKind, FaultName, Nanos},
+    trace,
 };
 
 use super::{FirstFailure, MAX_SHRINK_TIME, ObservedRun, Purpose, RunError, ShrinkLimit, Subject};
-use crate::{Breach, FailureKind, NodeFailure, annotation::events};
+use crate::{Breach, FailureKind, NodeFailure};
 
 /// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
 /// speed.
@@ -372,7 +373,7 @@ impl<S: Subject> Reproducer<'_, S> {
             };
             failed += 1;
             if let Some(reproduction) = &reproduction {
-                identical &= events(&replayed.trace).eq(events(&reproduction.trace))
+                identical &= trace::text(&replayed.trace) == trace::text(&reproduction.trace)
                     && replayed
                         .run
                         .history

@@ -5,6 +5,7 @@ use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, Setup, Time},
     runner::{Behaviours, Stall},
+    trace::TraceEvent,
 };
 
 use super::{CheckedRun, RunError};
@@ -165,8 +166,8 @@ pub enum Purpose {
 pub struct ObservedRun {
     /// The run and its verdict. If a node failed, they cover what was recorded until then.
     pub run: CheckedRun,
-    /// The trace: a JSON object for each message, one per line.
-    pub trace: String,
+    /// What happened to its messages and nodes.
+    pub trace: Vec<TraceEvent>,
     /// The stderr of each node, by its name.
     pub logs: Vec<(String, Vec<u8>)>,
     /// What has gone wrong besides its history, if anything.
@@ -183,13 +184,13 @@ impl ObservedRun {
     pub fn in_process(
         purpose: Purpose,
         run_untraced: impl FnOnce() -> Result<CheckedRun, RunError>,
-        run_traced: impl FnOnce() -> Result<(CheckedRun, String), RunError>,
+        run_traced: impl FnOnce() -> Result<(CheckedRun, Vec<TraceEvent>), RunError>,
     ) -> Result<Self, RunError> {
         let run = run_untraced()?;
         let mut observed = Self {
             breach: Breach::of_recovery(&run),
             run,
-            trace: String::new(),
+            trace: Vec::new(),
             logs: Vec::new(),
         };
         if purpose == Purpose::Repeat || purpose == Purpose::Search && observed.is_finding() {

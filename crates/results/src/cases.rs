@@ -3,6 +3,7 @@
 use std::{fmt, path::PathBuf, sync::Arc};
 
 use sibcheck_checkers::{AnyCheckedHistory, Outcome};
+use sibcheck_simulator::trace::TraceEvent;
 
 /// The kind of a file in the corpus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,6 +55,6 @@ pub struct CaseVerdict {
     pub as_expected: bool,
     /// The history and the verdict on it, for plans and histories.
     pub evidence: Option<Arc<dyn AnyCheckedHistory>>,
-    /// The trace of a plan's run that violated something, as `check` saves it; else empty.
-    pub trace: String,
+    /// The trace of a plan's run that violated something; else empty.
+    pub trace: Vec<TraceEvent>,
 }

@@ -2,10 +2,11 @@
 
 use serde_json::Value as Json;
 use sibcheck_campaign::CheckedRun;
-use sibcheck_checkers::{Outcome, history::Name};
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     plans::{Demand, Denial},
     protocol::{Difference, LineComparison},
+    trace::{self, Fate, MessageEvent, TraceEvent},
 };
 
 use crate::exit::Exit;
@@ -63,16 +64,17 @@ pub struct DemandRun {
 
 impl DemandRun {
     /// The run of a demand, with its message trace.
-    pub fn new(demand: &Demand, run: CheckedRun, trace: &str) -> Self {
+    pub fn new(demand: &Demand, run: CheckedRun, trace: &[TraceEvent]) -> Self {
         let history = &*run.history;
+        let nodes = history.metadata().nodes;
+        let is_among_nodes = |event: &&MessageEvent| {
+            event.fate == Fate::Sent && nodes.contains(&event.from) && nodes.contains(&event.to)
+        };
         Self {
             denied: demand.denied(history),
             refused: Demand::refused(history),
-            client_messages: trace.lines().filter_map(client_message).collect(),
-            among_nodes: trace
-                .lines()
-                .filter(|line| is_among_nodes(line, history.metadata().nodes))
-                .count(),
+            client_messages: trace::messages(trace).filter_map(client_message).collect(),
+            among_nodes: trace::messages(trace).filter(is_among_nodes).count(),
             run,
         }
     }
@@ -98,26 +100,18 @@ impl DemandRun {
     }
 }
 
-/// Parses a line of the trace. Returns the message if it was delivered from or to a client.
-fn client_message(line: &str) -> Option<(String, String, Json)> {
-    let mut event: Json = serde_json::from_str(line).ok()?;
-    let text = |field: &str| Some(event.get(field)?.as_str()?.to_owned());
-    let from = text("from")?;
-    let to = text("to")?;
-    let mut message = event.get_mut("message")?.take();
-    let of_client = message.get("dest").is_none() || from.starts_with('c');
+/// The ends and the body of a message, if it was delivered from or to a client.
+fn client_message(event: &MessageEvent) -> Option<(String, String, Json)> {
+    let mut message: Json = serde_json::from_str(event.message.get()).ok()?;
+    let of_client = message.get("dest").is_none() || event.from.as_str().starts_with('c');
     let body = message.get_mut("body")?.take();
-    (event["event"] == "delivered" && of_client).then_some((from, to, body))
-}
-
-/// Whether a line of the trace is about a message from one node to another.
-fn is_among_nodes(line: &str, nodes: &[Name]) -> bool {
-    let event: Json = serde_json::from_str(line).unwrap_or_default();
-    let is_node = |field: &str| {
-        let mut nodes = nodes.iter();
-        nodes.any(|node| event[field] == node.as_str())
-    };
-    event["event"] == "sent" && is_node("from") && is_node("to")
+    (event.fate.is_delivery() && of_client).then(|| {
+        (
+            event.from.as_str().to_owned(),
+            event.to.as_str().to_owned(),
+            body,
+        )
+    })
 }
 
 impl CaseResult {

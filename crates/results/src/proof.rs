@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use sibcheck_campaign::{Breach, CheckedRun, FailureKind, Repeats, logs::LogViolation};
 use sibcheck_checkers::{Outcome, history::FaultRecord};
-use sibcheck_simulator::plans::ShrinkResult;
+use sibcheck_simulator::{plans::ShrinkResult, trace::TraceEvent};
 
 /// A violation or the failure of a node, with everything that is needed to repeat it.
 #[derive(Clone, Debug)]
@@ -19,8 +19,8 @@ pub struct Proof {
     pub shrunk: ShrinkResult,
     /// The run of the shrunk plan, and its verdict.
     pub run: CheckedRun,
-    /// The trace of its messages, as it is saved.
-    pub trace: String,
+    /// The trace of that run.
+    pub trace: Vec<TraceEvent>,
     /// The folder in which the proof is saved, or why saving failed.
     pub saved: Result<PathBuf, String>,
     /// What went wrong in that run besides its history, if anything.

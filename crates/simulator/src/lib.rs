@@ -18,4 +18,5 @@ pub mod protocol;
 pub mod runner;
 pub mod scenario;
 pub mod simulation;
+pub mod trace;
 pub mod workloads;

@@ -44,7 +44,13 @@ fn the_number_of_runs_at_once_changes_nothing() {
             let subject = subject(node, jobs);
             let (campaign, found) = campaign(&subject, jobs);
             let state = campaign.state();
-            let found = found.map(|found| (found.seed, found.plan, found.observed.trace));
+            let found = found.map(|found| {
+                (
+                    found.seed,
+                    found.plan,
+                    sibcheck_simulator::trace::text(&found.observed.trace),
+                )
+            });
             let statistics = (subject.delivered(), subject.tolerated(), subject.leaks());
             let folder = format!("library-{node}-{jobs}");
             let text = format!(

@@ -264,7 +264,7 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
 }
 
 impl<W: Workload> TraceFormat<Packet> for External<'_, W> {
-    fn message_json(&self, message: &Packet) -> String {
+    fn message_text(&self, message: &Packet) -> String {
         message.to_json(&self.names)
     }
 

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use serde::de::IgnoredAny;
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 
@@ -41,13 +40,7 @@ pub enum Wire {
 impl Wire {
     fn to_json(&self, names: &[Actor]) -> String {
         match self {
-            // Unchanged, if it is JSON on one line.
-            Wire::Line(line) | Wire::Request { line, .. } => {
-                match serde_json::from_str::<IgnoredAny>(line) {
-                    Ok(_) => line.trim().to_owned(),
-                    Err(_) => Json::from(line.as_ref()).to_string(),
-                }
-            }
+            Wire::Line(line) | Wire::Request { line, .. } => line.trim().to_owned(),
             Wire::Service { service, body } => to_text(&json!({"dest": service, "body": **body})),
             Wire::Answer { node, body, .. } => {
                 let from = Json::from(names[*node as usize].as_str());

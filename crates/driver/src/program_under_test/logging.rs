@@ -1,33 +1,30 @@
 //! Prints the messages and the nodes' stderr after each run, on request.
 
 use sibcheck_base::outside;
+use sibcheck_simulator::trace::{Fate, MessageEvent, TraceEvent};
 
 /// What is printed of each run of a campaign.
 #[derive(Clone, Copy, Debug)]
 pub struct Logging {
     /// Whether the nodes' stderr is printed.
     pub stderr: bool,
-    /// The events of the trace, such as `sent`.
-    pub events: &'static [&'static str],
+    /// Whether messages are printed when they are sent.
+    pub sent: bool,
+    /// Whether messages are printed when they are delivered.
+    pub delivered: bool,
     /// Prints a line.
     pub print: fn(&str),
 }
 
 impl Logging {
     /// Prints the chosen parts of a run.
-    pub(super) fn log(self, trace: &str, logs: &[(String, Vec<u8>)]) {
-        let event_fields: Vec<String> = self
-            .events
-            .iter()
-            .map(|event| format!(r#""event":"{event}""#))
-            .collect();
-        for line in trace.lines() {
-            // Each line begins with its time, which is a number, and has its kind of event next.
-            let Some((_time, fields)) = line.split_once(',') else {
-                continue;
-            };
-            if event_fields.iter().any(|field| fields.starts_with(field)) {
-                (self.print)(&outside::json_text(line));
+    pub(super) fn log(self, trace: &[TraceEvent], logs: &[(String, Vec<u8>)]) {
+        for event in trace {
+            if let TraceEvent::Message(MessageEvent { fate, .. }) = event
+                && (self.sent && *fate == Fate::Sent || self.delivered && fate.is_delivery())
+                && let Some(line) = event.line()
+            {
+                (self.print)(&outside::json_text(&line));
             }
         }
         if !self.stderr {

@@ -364,7 +364,7 @@ impl ProgramUnderTest {
         nodes.quiet_period = quiet_period;
         self.set_up(&mut nodes, plan, purpose, stats);
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
-        let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
+        let (mut recorded, recording) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         add_situations(&mut recorded.run, &mut nodes);
@@ -379,7 +379,7 @@ impl ProgramUnderTest {
         recorded.run.facts.note(Fact::RetestedPattern, is_retested);
         recorded.run.shortfalls.append(&mut nodes.shortfalls);
         if let Some(behaviours) = &mut stats.behaviours {
-            *behaviours = trace.behaviours(plan.nodes, &nodes);
+            *behaviours = recording.behaviours(plan.nodes, &nodes);
         }
         let counts = ProgramFacts::of_nodes(&nodes, plan, &recorded.run);
         let mut failure = nodes.failure_on(&self.machine);
@@ -423,17 +423,17 @@ impl ProgramUnderTest {
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
         let (mut trace, logs) = if kept {
             (
-                trace.text((&client_names, &node_names), &nodes),
+                recording.trace(&client_names, &node_names, &nodes),
                 nodes.logs(),
             )
         } else {
-            (String::new(), Vec::new())
+            (Vec::new(), Vec::new())
         };
         if let Some(logging) = logging {
             logging.log(&trace, &logs);
         }
         if kept && self.is_annotated {
-            trace = nodes.annotate(&trace);
+            trace = nodes.annotate(trace);
         }
         // Ends the processes before their folders are removed.
         drop(nodes);

@@ -5,6 +5,7 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::{outside::Outside, sorting::Order};
 use sibcheck_checkers::{AnyCheckedHistory, Outcome, history::TimeNs};
+use sibcheck_simulator::trace::TraceEvent;
 use textwrap::core::display_width;
 
 use crate::{
@@ -26,7 +27,7 @@ const MAX_NAME_LENGTH: usize = 8;
 /// Draws the first violation, with an empty line below it. It is empty unless diagrams are wanted, and this one fits.
 pub(super) fn picture(
     checked: &dyn AnyCheckedHistory,
-    trace: &str,
+    trace: &[TraceEvent],
     canvas: Option<Canvas>,
 ) -> String {
     let mut text = String::new();

@@ -3,12 +3,12 @@
 use std::fmt::{self, Write};
 
 use sibcheck_base::outside::{self, Outside, OutsideLines};
-use sibcheck_campaign::{
-    Repeats,
-    annotation::{self, AnnotationKind},
-};
+use sibcheck_campaign::Repeats;
 use sibcheck_results::{Proof, SubjectResult};
-use sibcheck_simulator::plans::Time;
+use sibcheck_simulator::{
+    plans::Time,
+    trace::{self, AnnotationKind},
+};
 
 use crate::{phrases, timeline::last_steps};
 
@@ -168,7 +168,7 @@ pub(super) fn write_commands(
             if result.program.is_some() {
                 writeln!(out, "  timeline    {saved}/timeline.txt")?;
             }
-            if annotation::of_kind(&proof.trace, AnnotationKind::Packet)
+            if trace::annotations(&proof.trace, AnnotationKind::Packet)
                 .next()
                 .is_some()
             {

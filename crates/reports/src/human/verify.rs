@@ -64,7 +64,7 @@ fn write_verification(
 ) -> fmt::Result {
     match &verification.found {
         HistoryVerdicts::OneClaim(checked) => {
-            let picture = picture(&**checked, "", canvas);
+            let picture = picture(&**checked, &[], canvas);
             let error = verification
                 .source
                 .as_ref()

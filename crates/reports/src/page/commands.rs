@@ -196,7 +196,7 @@ fn verify_section(verified: &VerifyResult, at: usize) -> Section {
                 .map(|caveat| format!("Claim {}{caveat}", checked.verdict().claim_name));
             (
                 title(&**checked).or(caveat),
-                proof::checked_history(&**checked, "", at),
+                proof::checked_history(&**checked, &[], at),
             )
         }
         HistoryVerdicts::Strongest { history, strongest } => {

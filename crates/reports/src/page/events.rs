@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use sibcheck_base::{numbers::count, sorting::Order};
 use sibcheck_checkers::AnyCheckedHistory;
+use sibcheck_simulator::trace::TraceEvent;
 
 use crate::{
     timeline::{self, Category, TimelineRow},
@@ -26,7 +27,7 @@ pub(super) fn step_id(name: &str, step: usize) -> String {
 }
 
 /// The timeline of a run whose leading proof has this name.
-pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &str, name: &str) -> Markup {
+pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent], name: &str) -> Markup {
     let rows = timeline::rows(checked, trace);
     let displayed = select(&rows);
     let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).collect();

@@ -12,6 +12,7 @@ use sibcheck_checkers::{
     AnyCheckedHistory, CheckedHistory, History, Object, Outcome, by_claim::ByClaim,
     checked_history::ViolationRef, explanation::MomentKind,
 };
+use sibcheck_simulator::trace::TraceEvent;
 
 use crate::{
     levels::{self, Levels},
@@ -43,7 +44,7 @@ struct RunTrace {
 }
 
 impl RunTrace {
-    fn read(checked: &dyn AnyCheckedHistory, trace: &str) -> Self {
+    fn read(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Self {
         Self {
             trace: Trace::read(trace, checked),
             states: States::read(trace),
@@ -63,10 +64,14 @@ impl RunTrace {
 }
 
 /// A checked history: its violations, or what was tested. `at` tells apart the sections of a page.
-pub(super) fn checked_history(checked: &dyn AnyCheckedHistory, text: &str, at: usize) -> Markup {
+pub(super) fn checked_history(
+    checked: &dyn AnyCheckedHistory,
+    trace: &[TraceEvent],
+    at: usize,
+) -> Markup {
     let run = RunTrace {
-        linked_proof: (!text.is_empty()).then(|| format!("p{at}")),
-        ..RunTrace::read(checked, text)
+        linked_proof: (!trace.is_empty()).then(|| format!("p{at}")),
+        ..RunTrace::read(checked, trace)
     };
     let violations = checked.violations();
     let lead = checked.lead();
@@ -84,7 +89,7 @@ pub(super) fn checked_history(checked: &dyn AnyCheckedHistory, text: &str, at: u
         } @else {
             (without_violation(checked, &run, at))
         }
-        @if !run.is_recorded { (events(checked, text, &format!("p{at}"))) }
+        @if !run.is_recorded { (events(checked, trace, &format!("p{at}"))) }
         (untested(checked))
         (history(checked))
     }
@@ -306,7 +311,7 @@ pub(super) fn by_claim<A: Object>(
             h2 { "fails: " (verdict.claim) " (" (A::summary(verdict.claim)) ")" }
             @if checked.verdict().outcome == Outcome::Violated {
                 @if let Some(title) = title { p { (title) } }
-                (violation(&checked, checked.lead(), &RunTrace::read(&checked, ""), &format!("p{at}s{place}")))
+                (violation(&checked, checked.lead(), &RunTrace::read(&checked, &[]), &format!("p{at}s{place}")))
             }
         }
     }

@@ -2,45 +2,35 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
 use sibcheck_checkers::{
     AnyCheckedHistory, display,
     history::{Name, TimeNs},
 };
+use sibcheck_simulator::trace::{StateEvent, TraceEvent};
 
-use super::{steps::Steps, trace::MAX_LINES};
+use super::{steps::Steps, trace::MAX_EVENTS};
 
 /// The part of a Raft node's state that is dropped first, since it changes with every write.
 const LOG: &str = "log";
 
-/// A new state of one part of a replica: a key, a role or a log.
-#[derive(Clone, Debug, Deserialize)]
-struct StateChange {
-    ns: TimeNs,
-    node: String,
-    part: String,
-    state: String,
-}
-
 /// All state changes of a run, in order.
 #[derive(Debug, Default)]
-pub struct States(Vec<StateChange>);
+pub struct States(Vec<StateEvent>);
 
 /// What changed, a line for each part, by time and node.
 pub(super) type Changes = BTreeMap<(TimeNs, u32), Vec<String>>;
 
 impl States {
     /// Reads the state changes of a trace. O(length).
-    pub(crate) fn read(trace: &str) -> Self {
-        let lines = trace
-            .lines()
-            .take(MAX_LINES)
-            .filter(|line| line.contains(r#""event":"state""#));
-        Self(
-            lines
-                .filter_map(|line| serde_json::from_str(line).ok())
-                .collect(),
-        )
+    pub(crate) fn read(trace: &[TraceEvent]) -> Self {
+        let changes = trace
+            .iter()
+            .take(MAX_EVENTS)
+            .filter_map(|event| match event {
+                TraceEvent::State(change) => Some(change.clone()),
+                _ => None,
+            });
+        Self(changes.collect())
     }
 
     /// The last `max` changes in a span of time that concern the steps. Earlier states count as changes at its start.
@@ -71,7 +61,7 @@ impl States {
                 };
                 let node = (0..)
                     .zip(checked.metadata().nodes)
-                    .find(|(_, name)| name.as_str() == change.node);
+                    .find(|(_, name)| **name == change.node);
                 if let Some((node, _)) = node
                     && is_wanted
                 {

@@ -1,18 +1,16 @@
 //! Reads the trace of a run: what became of each message.
 //!
-//! A message is found again at its arrival by its number on its link. Traces of earlier versions have no such numbers;
-//! there, the earliest message with the same content counts.
+//! A message is found again at its arrival by its number on its link.
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
-use sibcheck_campaign::annotation;
 use sibcheck_checkers::{
     AnyCheckedHistory,
     history::{FaultKind, Name, Party, TimeNs},
 };
+use sibcheck_simulator::trace::{self, MessageEvent, TraceEvent};
 
 /// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,14 +63,39 @@ pub struct TraceMessage {
     pub ended: Option<TimeNs>,
     /// What became of it.
     pub fate: Fate,
-    /// Its content.
+    /// Its content: its body, if it is one of Maelstrom's.
     pub content: Json,
-    number: Option<u32>,
     /// Its type; empty if it has none.
     pub(super) kind: String,
 }
 
 impl TraceMessage {
+    /// A message of which only this event is known.
+    fn new(event: &MessageEvent, from: Party, to: Party) -> Self {
+        let mut content: Json = serde_json::from_str(event.message.get()).unwrap_or_default();
+        if let Some(body) = content.get_mut("body") {
+            content = body.take();
+        }
+        let kind = event.kind.or_else(|| content["type"].as_str());
+        Self {
+            from,
+            to,
+            sent: event.ns,
+            ended: None,
+            fate: match event.fate {
+                trace::Fate::Sent => Fate::InFlight,
+                trace::Fate::Lost => Fate::Lost,
+                trace::Fate::Cut => Fate::Cut,
+                trace::Fate::AtDeadNode => Fate::AtDeadNode,
+                trace::Fate::Delivered => Fate::Delivered,
+                trace::Fate::Late => Fate::Late,
+                trace::Fate::Again => Fate::Again,
+            },
+            kind: kind.unwrap_or_default().to_owned(),
+            content,
+        }
+    }
+
     /// Whether one node sent it to another.
     pub fn is_between_nodes(&self) -> bool {
         let nodes = matches!((self.from, self.to), (Party::Node(_), Party::Node(_)));
@@ -97,48 +120,46 @@ pub struct Trace {
     pub messages: Vec<TraceMessage>,
 }
 
-/// A line of the trace. Lines about nodes have other fields, and are left out.
-#[derive(Deserialize)]
-struct MessageLine {
-    ns: TimeNs,
-    event: String,
-    how: Option<String>,
-    number: Option<u32>,
-    from: Option<String>,
-    to: Option<String>,
-    #[serde(rename = "type")]
-    kind: Option<String>,
-    #[serde(default)]
-    message: Json,
-}
-
-/// The most lines that are read; a picture shows far fewer messages.
-pub(super) const MAX_LINES: usize = 200_000;
+/// The most events that are read; a picture shows far fewer messages.
+pub(super) const MAX_EVENTS: usize = 200_000;
 
 impl Trace {
-    /// Reads the first lines of a trace. If it has no messages, those that the history's faults name are used.
-    /// O(length).
-    pub fn read(text: &str, checked: &dyn AnyCheckedHistory) -> Self {
-        let parties = Parties::of(checked);
-        let mut reader = TraceReader::default();
-        for line in annotation::events(text).take(MAX_LINES) {
-            // A line that is cut off or of a later version tells nothing.
-            let Ok(line) = serde_json::from_str::<MessageLine>(line) else {
+    /// Reads the first messages of a trace. If it has none, those that the history's faults name are used. O(length).
+    pub fn read(trace: &[TraceEvent], checked: &dyn AnyCheckedHistory) -> Self {
+        let clients = checked
+            .metadata()
+            .clients
+            .iter()
+            .zip((0..).map(Party::Client));
+        let nodes = checked.metadata().nodes.iter().zip((0..).map(Party::Node));
+        let parties: BTreeMap<&Name, Party> = clients.chain(nodes).collect();
+        let mut messages: Vec<TraceMessage> = Vec::new();
+        // The positions of the messages that were sent, by their link and number.
+        let mut positions = BTreeMap::new();
+        for event in trace::messages(trace).take(MAX_EVENTS) {
+            let (Some(from), Some(to)) = (parties.get(&event.from), parties.get(&event.to)) else {
                 continue;
             };
-            let ends = (line.from.as_deref(), line.to.as_deref());
-            if let (Some(from), Some(to)) = ends
-                && let (Some(from), Some(to)) = (parties.named(from), parties.named(to))
-            {
-                reader.add(line, from, to);
+            let mut message = TraceMessage::new(event, *from, *to);
+            let key = (&event.from, &event.to, event.number);
+            if message.fate == Fate::InFlight {
+                positions.insert(key, messages.len());
+            } else if let Some(&position) = positions.get(&key) {
+                let first: &mut TraceMessage = &mut messages[position];
+                if first.fate == Fate::InFlight {
+                    first.ended = Some(event.ns);
+                    first.fate = message.fate;
+                    continue;
+                }
+                message.sent = first.sent;
+                message.ended = Some(event.ns);
             }
+            messages.push(message);
         }
-        if reader.messages.is_empty() {
+        if messages.is_empty() {
             return Self::of_faults(checked);
         }
-        Self {
-            messages: reader.messages,
-        }
+        Self { messages }
     }
 
     /// The messages of which a history itself says that a fault hit them.
@@ -171,125 +192,10 @@ impl Trace {
                 ended: arrives.then_some(message.at),
                 fate,
                 content: Json::Null,
-                number: None,
                 kind: String::new(),
             }));
         }
         messages.order_by_key(|message| message.sent);
         Self { messages }
-    }
-}
-
-/// Clients and nodes by their names.
-struct Parties<'j>(BTreeMap<&'j str, Party>);
-
-impl<'j> Parties<'j> {
-    fn of(checked: &'j dyn AnyCheckedHistory) -> Self {
-        let clients = (0..).map(Party::Client).zip(checked.metadata().clients);
-        let nodes = (0..).map(Party::Node).zip(checked.metadata().nodes);
-        let named = clients.chain(nodes);
-        Self(
-            named
-                .map(|(party, name)| (Name::as_str(name), party))
-                .collect(),
-        )
-    }
-
-    fn named(&self, name: &str) -> Option<Party> {
-        self.0.get(name).copied()
-    }
-}
-
-#[derive(Default)]
-struct TraceReader {
-    messages: Vec<TraceMessage>,
-    /// The positions of messages by their link and number.
-    numbered: BTreeMap<(PartyKey, PartyKey, u32), usize>,
-    /// Of messages without a number, those that are still on their way, by their link.
-    open: BTreeMap<(PartyKey, PartyKey), Vec<usize>>,
-}
-
-/// A party in an order.
-type PartyKey = (bool, u32);
-
-const fn party_key(party: Party) -> PartyKey {
-    match party {
-        Party::Client(client) => (false, client),
-        Party::Node(node) => (true, node),
-    }
-}
-
-impl TraceReader {
-    fn add(&mut self, line: MessageLine, from: Party, to: Party) {
-        let fate = match (line.event.as_str(), line.how.as_deref()) {
-            ("sent", _) => Fate::InFlight,
-            ("lost", Some("cut")) => Fate::Cut,
-            ("lost", _) => Fate::Lost,
-            ("at-dead-node", _) => Fate::AtDeadNode,
-            ("delivered", Some("late")) => Fate::Late,
-            ("delivered", Some("again")) => Fate::Again,
-            ("delivered", _) => Fate::Delivered,
-            _ => return,
-        };
-        let content = content(line.message);
-        let message = TraceMessage {
-            kind: line
-                .kind
-                .or_else(|| content["type"].as_str().map(str::to_owned))
-                .unwrap_or_default(),
-            from,
-            to,
-            sent: line.ns,
-            ended: None,
-            fate,
-            content,
-            number: line.number,
-        };
-        let ends = (party_key(from), party_key(to));
-        if fate == Fate::InFlight {
-            let at = self.messages.len();
-            match message.number {
-                Some(number) => drop(self.numbered.insert((ends.0, ends.1, number), at)),
-                None => self.open.entry(ends).or_default().push(at),
-            }
-            self.messages.push(message);
-            return;
-        }
-        let Some(at) = self.sent(ends, &message) else {
-            // It was lost at once.
-            self.messages.push(message);
-            return;
-        };
-        let earlier = &mut self.messages[at];
-        if earlier.fate == Fate::InFlight {
-            earlier.ended = Some(line.ns);
-            earlier.fate = fate;
-        } else {
-            let sent = earlier.sent;
-            self.messages.push(TraceMessage {
-                sent,
-                ended: Some(line.ns),
-                ..message
-            });
-        }
-    }
-
-    /// The position of the message that arrives or is lost on its way.
-    fn sent(&mut self, link: (PartyKey, PartyKey), arriving: &TraceMessage) -> Option<usize> {
-        if let Some(number) = arriving.number {
-            return self.numbered.get(&(link.0, link.1, number)).copied();
-        }
-        let open = self.open.get_mut(&link)?;
-        let same = |at: &usize| self.messages[*at].content == arriving.content;
-        let found = open.iter().position(same)?;
-        Some(open.remove(found))
-    }
-}
-
-/// The part of a message that says something: its body, if it is one of Maelstrom's.
-fn content(mut message: Json) -> Json {
-    match message.get_mut("body") {
-        Some(body) => body.take(),
-        None => message,
     }
 }

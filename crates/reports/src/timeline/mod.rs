@@ -15,6 +15,7 @@ use std::fmt::{self, Write as _};
 
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::AnyCheckedHistory;
+use sibcheck_simulator::trace::TraceEvent;
 
 pub use notes::{causes, last_steps, notes};
 #[cfg(feature = "command-line")]
@@ -98,15 +99,15 @@ impl fmt::Display for TimelineRow {
 }
 
 /// The rows of a run. O(length of the trace + operations · log).
-pub(crate) fn rows(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<TimelineRow> {
+pub(crate) fn rows(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<TimelineRow> {
     let rows = trace
-        .lines()
-        .filter_map(|line| trace::row(line, checked.metadata().nodes));
+        .iter()
+        .filter_map(|event| trace::row(event, checked.metadata().nodes));
     history::merge(checked, rows.collect())
 }
 
 /// The timeline of a run as text, with a line for each event.
-pub fn text(checked: &dyn AnyCheckedHistory, trace: &str) -> String {
+pub fn text(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> String {
     let mut text = String::new();
     for row in rows(checked, trace) {
         // Writing to a string cannot fail.

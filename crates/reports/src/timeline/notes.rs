@@ -1,8 +1,8 @@
 //! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
 use sibcheck_base::{numbers::count, outside::Outside, traceback};
-use sibcheck_campaign::annotation::{self, Annotation, AnnotationKind};
 use sibcheck_checkers::{AnyCheckedHistory, explanation::moment, history::Clock};
+use sibcheck_simulator::trace::{self, Annotation, AnnotationKind, Fate, TraceEvent};
 
 use crate::words::{shortened, wrapped};
 
@@ -11,11 +11,12 @@ const MAX_FILE_NOTES: usize = 4;
 const MAX_NOTE_LENGTH: usize = 400;
 
 /// The notes on a run, one line each.
-pub fn notes(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
+pub fn notes(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let mut notes = on_files(checked, trace);
     notes.extend(first_thread_error(trace));
-    notes.extend(annotation::of_kind(trace, AnnotationKind::Limit).map(|limit| limit.text));
-    let omitted = annotation::events(trace).filter(|line| annotation::sends_omitted_message(line));
+    notes.extend(trace::annotations(trace, AnnotationKind::Limit).map(|limit| limit.text.clone()));
+    let omitted =
+        trace::messages(trace).filter(|event| event.is_omitted && event.fate == Fate::Sent);
     let abridged = omitted.count() as u64;
     notes.extend((abridged > 0).then(|| {
         format!(
@@ -27,7 +28,7 @@ pub fn notes(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
 }
 
 /// Those notes that may explain a finding: what faults did to files, and the first error of a thread.
-pub fn causes(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
+pub fn causes(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let all = on_files(checked, trace)
         .into_iter()
         .chain(first_thread_error(trace));
@@ -35,12 +36,14 @@ pub fn causes(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
 }
 
 /// The first panic or traceback in a log, with its message and its innermost frame of the user's code.
-fn first_thread_error(trace: &str) -> Option<String> {
-    let mut lines = annotation::of_kind(trace, AnnotationKind::Log);
+fn first_thread_error(trace: &[TraceEvent]) -> Option<String> {
+    let mut lines = trace::annotations(trace, AnnotationKind::Log);
     let Annotation { ns, node, text, .. } = lines.find(|line| traceback::is_start(&line.text))?;
-    let rest = lines.filter(|line| line.node == node).map(|line| line.text);
-    let summary = traceback::summary(&text, rest);
-    let when = u64::try_from(ns).map_or_else(
+    let rest = lines
+        .filter(|line| line.node == *node)
+        .map(|line| line.text.clone());
+    let summary = traceback::summary(text, rest);
+    let when = u64::try_from(*ns).map_or_else(
         |_| "at its start,".to_owned(),
         |ns| moment(Clock::Nanoseconds, ns),
     );
@@ -67,7 +70,7 @@ pub fn last_steps(checked: &dyn AnyCheckedHistory, most: usize, width: usize) ->
 }
 
 /// The last effects on files before the proof ends.
-fn on_files(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
+fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let violations = checked.violations();
     let evidence = violations
         .get(checked.lead())
@@ -76,12 +79,12 @@ fn on_files(checked: &dyn AnyCheckedHistory, trace: &str) -> Vec<String> {
         .iter()
         .filter_map(|op| checked.operation(*op).completed)
         .max();
-    let effects = annotation::of_kind(trace, AnnotationKind::Files);
+    let effects = trace::annotations(trace, AnnotationKind::Files);
     let effects: Vec<_> = effects
         .filter(|effect| end.is_none_or(|end| effect.ns <= end.cast_signed()))
         .collect();
     let (earlier, last) = effects.split_at(effects.len().saturating_sub(MAX_FILE_NOTES));
-    let note = |Annotation { ns, node, text, .. }: &Annotation| {
+    let note = |Annotation { ns, node, text, .. }: &&Annotation| {
         shortened(
             format!(
                 "{} {node} {text}",

@@ -7,7 +7,7 @@ use pcap_file::{
     DataLink, Endianness,
     pcap::{PcapHeader, PcapPacket, PcapWriter},
 };
-use sibcheck_campaign::annotation::{self, AnnotationKind};
+use sibcheck_simulator::trace::{self, AnnotationKind, TraceEvent};
 
 /// The timestamp at which the clients begin: a midnight, with room before it for the start of the nodes.
 const BEGIN_NS: u64 = 86_400_000_000_000;
@@ -17,8 +17,8 @@ const BEGIN_NS: u64 = 86_400_000_000_000;
 /// # Errors
 ///
 /// When a packet is malformed.
-pub fn pcap(trace: &str) -> io::Result<Option<Vec<u8>>> {
-    let mut packets = annotation::of_kind(trace, AnnotationKind::Packet).peekable();
+pub fn pcap(trace: &[TraceEvent]) -> io::Result<Option<Vec<u8>>> {
+    let mut packets = trace::annotations(trace, AnnotationKind::Packet).peekable();
     if packets.peek().is_none() {
         return Ok(None);
     }
@@ -31,7 +31,7 @@ pub fn pcap(trace: &str) -> io::Result<Option<Vec<u8>>> {
     for packet in packets {
         let time = Duration::from_nanos(BEGIN_NS.saturating_add_signed(packet.ns));
         let bytes = BASE64_STANDARD
-            .decode(packet.text)
+            .decode(&packet.text)
             .map_err(io::Error::other)?;
         let length = u32::try_from(bytes.len()).map_err(io::Error::other)?;
         let packet = PcapPacket::new(time, length, bytes).map_err(io::Error::other)?;

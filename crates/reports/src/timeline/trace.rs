@@ -1,33 +1,17 @@
-//! Turns the lines of a trace into rows.
+//! Turns the events of a trace into rows.
 
 use serde::Deserialize;
 use serde_json::{Value as Json, value::RawValue};
-use sibcheck_campaign::annotation::{Annotation, AnnotationKind};
 use sibcheck_checkers::history::Name;
+use sibcheck_simulator::trace::{
+    Annotation, AnnotationKind, Fate, MessageEvent, NodeChange, TraceEvent,
+};
 
 use super::{Category, FROM, TO, TimelineRow};
 use crate::{picture::is_handshake, words::shortened};
 
 /// How many characters of a message are repeated at its arrival.
 const REPEATED_LENGTH: usize = 500;
-
-/// A line about a message or a node.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct TraceLine<'t> {
-    ns: i64,
-    event: &'t str,
-    how: &'t str,
-    from: String,
-    to: String,
-    number: Option<u32>,
-    #[serde(rename = "type")]
-    kind: String,
-    message: Option<&'t RawValue>,
-    node: String,
-    part: String,
-    state: String,
-}
 
 /// What surrounds the body of a program's message. A socket's has neither `src` nor `dest`.
 #[derive(Default, Deserialize)]
@@ -47,22 +31,33 @@ struct Label {
     port: Json,
 }
 
-/// The row of a line, if it has one.
-pub(super) fn row(line: &str, nodes: &[Name]) -> Option<TimelineRow> {
-    if let Some(annotation) = Annotation::parse(line) {
-        return annotation_row(annotation);
-    }
-    let line: TraceLine<'_> = serde_json::from_str(line).ok()?;
-    let (category, text) = match (line.message, line.event) {
-        (Some(message), _) => return Some(message_row(&line, message.get(), nodes)),
-        (None, "state") => (Category::Log, format!("{}: {}", line.part, line.state)),
-        // The history has its size.
-        (None, "clock") => return None,
-        (None, _) => (Category::Fault, String::new()),
+/// The row of an event, if it has one.
+pub(super) fn row(event: &TraceEvent, nodes: &[Name]) -> Option<TimelineRow> {
+    let row = |ns: u64, category, node: &Name, event, text| {
+        Some(TimelineRow::new(
+            ns.cast_signed(),
+            category,
+            node.as_str(),
+            event,
+            text,
+        ))
     };
-    Some(TimelineRow::new(
-        line.ns, category, &line.node, line.event, text,
-    ))
+    match event {
+        TraceEvent::Message(message) => Some(message_row(message, nodes)),
+        // The history has its size.
+        TraceEvent::Node {
+            event: NodeChange::Clock,
+            ..
+        } => None,
+        TraceEvent::Node { ns, event, node } => {
+            row(*ns, Category::Fault, node, (*event).into(), String::new())
+        }
+        TraceEvent::State(change) => {
+            let text = format!("{}: {}", change.part, change.state);
+            row(change.ns, Category::Log, &change.node, "state", text)
+        }
+        TraceEvent::Annotation(annotation) => annotation_row(annotation.clone()),
+    }
 }
 
 fn annotation_row(
@@ -90,37 +85,39 @@ fn annotation_row(
     })
 }
 
-fn message_row(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineRow {
+fn message_row(line: &MessageEvent, nodes: &[Name]) -> TimelineRow {
+    let message = line.message.get();
     let envelope = serde_json::from_str(message).unwrap_or_default();
-    let (category, content) = content(message, &envelope, &line.kind);
-    let is_client = |name: &str| !nodes.iter().any(|node| node == name);
-    let event = match (line.event, line.how) {
-        ("sent", _) if is_client(&line.from) => "request",
-        ("sent", _) if is_client(&line.to) => "response",
-        ("delivered", "late") => "late",
-        ("delivered", "again") => "duplicate",
-        ("delivered", _) => "received",
-        ("lost", "cut") => "cut off",
-        ("at-dead-node", _) => "node down",
-        (event, _) => event,
+    let (category, content) = content(message, &envelope, line.kind.unwrap_or_default());
+    let is_client = |name: &Name| !nodes.contains(name);
+    let event = match line.fate {
+        Fate::Sent if is_client(&line.from) => "request",
+        Fate::Sent if is_client(&line.to) => "response",
+        Fate::Sent => "sent",
+        Fate::Late => "late",
+        Fate::Again => "duplicate",
+        Fate::Delivered => "received",
+        Fate::Lost => "lost",
+        Fate::Cut => "cut off",
+        Fate::AtDeadNode => "node down",
     };
     let category = if is_client(&line.from) || is_client(&line.to) {
         Category::Client
-    } else if matches!(line.event, "sent" | "delivered") {
+    } else if line.fate == Fate::Sent || line.fate.is_delivery() {
         category
     } else {
         Category::Message
     };
     // A service has no address of its own.
-    let end = |address: &String, named: Option<String>| match named {
+    let end = |address: &Name, named: Option<String>| match named {
         Some(name) if line.from == line.to => name,
-        _ => address.clone(),
+        _ => address.as_str().to_owned(),
     };
     let from = end(&line.from, envelope.src);
     let to = end(&line.to, envelope.dest);
     let (place, peer, text) = match line.number {
         None => (from, (TO, to), content),
-        Some(number) if line.event == "sent" => (from, (TO, to), format!("#{number} {content}")),
+        Some(number) if line.fate == Fate::Sent => (from, (TO, to), format!("#{number} {content}")),
         Some(number) => (
             to,
             (FROM, from),
@@ -129,7 +126,7 @@ fn message_row(line: &TraceLine<'_>, message: &str, nodes: &[Name]) -> TimelineR
     };
     TimelineRow {
         peer: Some(peer),
-        ..TimelineRow::new(line.ns, category, &place, event, text)
+        ..TimelineRow::new(line.ns.cast_signed(), category, &place, event, text)
     }
 }
 

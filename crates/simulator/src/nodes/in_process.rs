@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use serde_json::Value as Json;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
     Amount, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, apply_effects,
@@ -417,8 +416,8 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
 }
 
 impl<W: Workload, N: Serves<W>> TraceFormat<PacketOf<W, N>> for InProcess<W, N> {
-    fn message_json(&self, message: &PacketOf<W, N>) -> String {
-        Json::from(format!("{message:?}")).to_string()
+    fn message_text(&self, message: &PacketOf<W, N>) -> String {
+        format!("{message:?}")
     }
 
     fn message_type(&self, message: &PacketOf<W, N>) -> Option<&'static str> {

@@ -195,8 +195,8 @@ pub trait Nodes<W: Workload = Siblings> {
 
 /// How a trace presents the messages of type `M`, and the states of the nodes that sent them.
 pub trait TraceFormat<M> {
-    /// Encodes a message as JSON.
-    fn message_json(&self, message: &M) -> String;
+    /// The text of a message. The trace has it as it is if it is JSON, and else as a string.
+    fn message_text(&self, message: &M) -> String;
 
     /// The type of a message, unless its JSON has one.
     fn message_type(&self, _message: &M) -> Option<&'static str> {

@@ -5,10 +5,10 @@
 
 use sibcheck_base::random::mixed;
 
-use super::Trace;
+use super::Recording;
 use crate::{
     nodes::TraceFormat,
-    simulation::{Address, Fate, TraceEntry, TraceEvent},
+    simulation::{Address, NodeChange, RecordedEvent, TraceEntry},
 };
 
 /// The distinct behaviours of a run, in the order in which they first occurred.
@@ -48,23 +48,24 @@ impl Behaviours {
     }
 }
 
-impl<M: Clone> Trace<M> {
+impl<M: Clone> Recording<M> {
     /// The behaviours in the trace. O(events).
     pub fn behaviours(&self, cluster_size: u32, nodes: &impl TraceFormat<M>) -> Behaviours {
         let mut behaviours = Behaviours::default();
         let mut recent = vec![0; cluster_size as usize];
         for TraceEntry { what, .. } in &self.0 {
             let (node, event) = match what {
-                TraceEvent::Message {
+                RecordedEvent::Message {
                     fate,
                     from,
                     to,
                     message,
                     ..
                 } => {
-                    let (place, peer) = match fate {
-                        Fate::Sent | Fate::Lost | Fate::Cut | Fate::AtDeadNode => (from, to),
-                        Fate::Delivered | Fate::Late | Fate::Again => (to, from),
+                    let (place, peer) = if fate.is_delivery() {
+                        (to, from)
+                    } else {
+                        (from, to)
                     };
                     let Address::Node(node) = place else {
                         continue;
@@ -72,12 +73,17 @@ impl<M: Clone> Trace<M> {
                     let how = 2 * *fate as u64 + u64::from(matches!(peer, Address::Client(_)));
                     (node, mixed(nodes.message_class(message), how))
                 }
-                TraceEvent::Death(node, _) | TraceEvent::Stop(node) => (node, 1),
-                TraceEvent::Restart(node) => (node, 2),
-                TraceEvent::Pause(node) | TraceEvent::Resume(node) => (node, 3),
-                TraceEvent::Clock(node) => (node, 4),
-                TraceEvent::Leave(node) => (node, 5),
-                TraceEvent::Join(node) => (node, 6),
+                RecordedEvent::Node(node, change) => {
+                    let class = match change {
+                        NodeChange::Death(_) | NodeChange::Stop => 1,
+                        NodeChange::Restart => 2,
+                        NodeChange::Pause | NodeChange::Resume => 3,
+                        NodeChange::Clock => 4,
+                        NodeChange::Leave => 5,
+                        NodeChange::Join => 6,
+                    };
+                    (node, class)
+                }
             };
             if let Some(last) = recent.get_mut(*node as usize)
                 && *last != event

@@ -14,14 +14,14 @@ mod final_reads;
 mod inspection;
 mod internal_faults;
 mod processes;
+mod recording;
 mod recovery;
 mod shortfall;
-mod trace;
 
 pub use behaviours::Behaviours;
+pub use recording::Recording;
 pub use recovery::Stall;
 pub use shortfall::{LogLoss, Shortfall};
-pub use trace::{Trace, sends_omitted_message};
 
 use std::{collections::BTreeSet, ops::Range};
 
@@ -48,6 +48,7 @@ use crate::{
         self, Address, Death, Fault, FaultEffects, FaultKind, MessageEffect, Nanos, Purpose,
         Random, Simulation, SimulationEvent, Traffic,
     },
+    trace::TraceEvent,
     workloads::{
         Act, Call, CausalKnowledge, ClientRequest, Clients, Invocation, ReplicaObserver,
         RetryTarget, RunSetup, Workload, collections,
@@ -130,7 +131,7 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
     store: StoreUnderTest,
     plan: &Plan,
     traced: bool,
-) -> (RecordedRun<W::Object>, String) {
+) -> (RecordedRun<W::Object>, Vec<TraceEvent>) {
     let nodes = &mut built_in::<W, N>(store, plan);
     if traced {
         if plan.operations() <= MAX_OPERATIONS_WITH_STATES {
@@ -138,7 +139,7 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
         }
         drive_traced(plan, nodes)
     } else {
-        (drive(plan, nodes), String::new())
+        (drive(plan, nodes), Vec::new())
     }
 }
 
@@ -148,8 +149,8 @@ pub fn explore_store<W: Workload, N: Serves<W>>(
     plan: &Plan,
 ) -> (RecordedRun<W::Object>, Behaviours) {
     let nodes = &mut built_in::<W, N>(store, plan);
-    let (recorded, trace) = drive_recorded(plan, nodes);
-    (recorded, trace.behaviours(plan.nodes, nodes))
+    let (recorded, recording) = drive_recorded(plan, nodes);
+    (recorded, recording.behaviours(plan.nodes, nodes))
 }
 
 /// Runs a plan on the given nodes up to the time `until` and leaves them in that state: all events until then have
@@ -166,22 +167,22 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
     runner.finish().0
 }
 
-/// Like [`drive`], but also returns a trace of all messages: one JSON object per line.
+/// Like [`drive`], but also returns its trace.
 pub fn drive_traced<W: Workload, N: Nodes<W> + TraceFormat<N::Message>>(
     plan: &Plan,
     nodes: &mut N,
-) -> (RecordedRun<W::Object>, String) {
-    let (recorded, trace) = drive_recorded(plan, nodes);
+) -> (RecordedRun<W::Object>, Vec<TraceEvent>) {
+    let (recorded, recording) = drive_recorded(plan, nodes);
     let history = &recorded.history;
-    let text = trace.text((&history.clients, &history.nodes), nodes);
-    (recorded, text)
+    let trace = recording.trace(&history.clients, &history.nodes, nodes);
+    (recorded, trace)
 }
 
-/// Like [`drive`], but also records a trace, which can be formatted later if it is needed.
+/// Like [`drive`], but also records what a trace is made from, in case one is needed.
 pub fn drive_recorded<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,
-) -> (RecordedRun<W::Object>, Trace<N::Message>) {
+) -> (RecordedRun<W::Object>, Recording<N::Message>) {
     let mut runner = Runner::new(plan, nodes);
     runner.simulation.record();
     runner.run();
@@ -483,7 +484,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.resume_agenda();
     }
 
-    fn finish(mut self) -> (RecordedRun<W::Object>, Trace<N::Message>) {
+    fn finish(mut self) -> (RecordedRun<W::Object>, Recording<N::Message>) {
         let mut cut_short = None;
         if self.stage != RunStage::Done {
             // A failed node, a violation or the limit has ended the run before its last final read.
@@ -535,7 +536,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let history = self.history;
         (
             RecordedRun { history, run },
-            Trace(self.simulation.take_trace()),
+            Recording(self.simulation.take_trace()),
         )
     }
 

@@ -248,11 +248,8 @@ fn a_message_of_a_type_is_held_dropped_or_duplicated_once() {
         .unwrap()
         .plan;
     let trace = runner::drive_store::<Siblings, Dynamo<TaggedValue>>(store.into(), &plan, true).1;
-    let mut lines = trace
-        .lines()
-        .map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap());
-    let kind = lines
-        .find_map(|line| line["type"].as_str().map(str::to_owned))
+    let kind = crate::trace::messages(&trace)
+        .find_map(|message| message.kind)
         .unwrap();
     for (command, recorded, counts) in [
         ("hold", Recorded::Reorder, [1, 0, 0]),

@@ -42,7 +42,7 @@ pub use sibcheck_base::{
     random::{Purpose, Random},
     time::Nanos,
 };
-pub use trace::{Fate, TraceEntry, TraceEvent};
+pub use trace::{Fate, NodeChange, RecordedEvent, TraceEntry};
 
 use self::{
     knowledge::{Knowledge, Snapshot},
@@ -284,10 +284,14 @@ impl<M: Clone> Simulation<M> {
         self.trace.take().unwrap_or_default()
     }
 
-    fn note(&mut self, what: TraceEvent<M>) {
+    fn note(&mut self, what: RecordedEvent<M>) {
         if let Some(trace) = &mut self.trace {
             trace.push(TraceEntry { at: self.now, what });
         }
+    }
+
+    fn note_node(&mut self, node: u32, change: NodeChange) {
+        self.note(RecordedEvent::Node(node, change));
     }
 
     fn note_message(
@@ -299,7 +303,7 @@ impl<M: Clone> Simulation<M> {
     ) {
         if self.trace.is_some() {
             let message = message.clone();
-            self.note(TraceEvent::Message {
+            self.note(RecordedEvent::Message {
                 fate,
                 number: tag.map(MessageTag::number),
                 from,
@@ -558,7 +562,7 @@ impl<M: Clone> Simulation<M> {
             ScheduledEvent::Join(node) => {
                 let event = self.join(node);
                 if event.is_some() {
-                    self.note(TraceEvent::Join(node));
+                    self.note_node(node, NodeChange::Join);
                 }
                 event
             }
@@ -711,16 +715,18 @@ impl<M: Clone> Simulation<M> {
             _ => None,
         };
         match event {
-            Some(SimulationEvent::Die { node, death }) => self.note(TraceEvent::Death(node, death)),
-            Some(SimulationEvent::Stop(node)) => self.note(TraceEvent::Stop(node)),
-            Some(SimulationEvent::Restart(node)) => self.note(TraceEvent::Restart(node)),
-            Some(SimulationEvent::Pause(node)) => self.note(TraceEvent::Pause(node)),
-            Some(SimulationEvent::Resume(node)) => self.note(TraceEvent::Resume(node)),
-            Some(SimulationEvent::Clock { node, .. }) => self.note(TraceEvent::Clock(node)),
-            Some(SimulationEvent::Leave(node) | SimulationEvent::Remove { node, .. }) => {
-                self.note(TraceEvent::Leave(node));
+            Some(SimulationEvent::Die { node, death }) => {
+                self.note_node(node, NodeChange::Death(death));
             }
-            Some(SimulationEvent::Join(node)) => self.note(TraceEvent::Join(node)),
+            Some(SimulationEvent::Stop(node)) => self.note_node(node, NodeChange::Stop),
+            Some(SimulationEvent::Restart(node)) => self.note_node(node, NodeChange::Restart),
+            Some(SimulationEvent::Pause(node)) => self.note_node(node, NodeChange::Pause),
+            Some(SimulationEvent::Resume(node)) => self.note_node(node, NodeChange::Resume),
+            Some(SimulationEvent::Clock { node, .. }) => self.note_node(node, NodeChange::Clock),
+            Some(SimulationEvent::Leave(node) | SimulationEvent::Remove { node, .. }) => {
+                self.note_node(node, NodeChange::Leave);
+            }
+            Some(SimulationEvent::Join(node)) => self.note_node(node, NodeChange::Join),
             _ => {}
         }
         event
@@ -767,7 +773,7 @@ impl<M: Clone> Simulation<M> {
         let death = self.nemesis.note_crash(index, self.now);
         if let Some(SimulationEvent::Die { node, death }) = self.stop_or_restart(node, true, death)
         {
-            self.note(TraceEvent::Death(node, death));
+            self.note_node(node, NodeChange::Death(death));
         }
     }
 
@@ -1069,19 +1075,19 @@ mod tests {
         let lines: Vec<String> = trace
             .iter()
             .map(|traced| match &traced.what {
-                TraceEvent::Message { fate, message, .. } => {
+                RecordedEvent::Message { fate, message, .. } => {
                     format!("{} {fate:?} {message}", traced.at.0)
                 }
-                other => format!("{} {other:?}", traced.at.0),
+                RecordedEvent::Node(node, change) => format!("{} {change:?} {node}", traced.at.0),
             })
             .collect();
         let expected = [
             "0 Sent 1",
             "10 Delivered 1",
-            "15 Death(1, Kill)",
+            "15 Death(Kill) 1",
             "15 Sent 2",
             "25 AtDeadNode 2",
-            "40 Restart(1)",
+            "40 Restart 1",
         ];
         assert_eq!(lines, expected);
     }

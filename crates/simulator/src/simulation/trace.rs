@@ -1,5 +1,6 @@
 //! The message trace: the events of a run's messages and nodes, in order.
 
+use serde::Serialize;
 use sibcheck_base::time::Nanos;
 
 use super::{Address, Death, Simulation};
@@ -24,12 +25,12 @@ pub struct TraceEntry<M> {
     /// The time of the event.
     pub at: Nanos,
     /// The event.
-    pub what: TraceEvent<M>,
+    pub what: RecordedEvent<M>,
 }
 
-/// An event in the trace.
+/// An event as the simulation records it, with the numbers of nodes and the message itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TraceEvent<M> {
+pub enum RecordedEvent<M> {
     /// A message was sent, lost or delivered.
     Message {
         /// What happened to it.
@@ -43,22 +44,46 @@ pub enum TraceEvent<M> {
         /// The message.
         message: M,
     },
-    /// A node died in this way.
-    Death(u32, Death),
-    /// A node was requested to shut down.
-    Stop(u32),
-    /// A node restarted.
-    Restart(u32),
-    /// A node was paused.
-    Pause(u32),
-    /// A paused node resumed.
-    Resume(u32),
-    /// A fault of a node's clock began or ended.
-    Clock(u32),
-    /// A node was requested to leave the cluster.
-    Leave(u32),
-    /// A node was requested to rejoin the cluster.
-    Join(u32),
+    /// Something happened to this node.
+    Node(u32, NodeChange),
+}
+
+/// What a fault does to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(into = "&'static str")]
+pub enum NodeChange {
+    /// It died in this way.
+    Death(Death),
+    /// It was requested to shut down.
+    Stop,
+    /// It restarted.
+    Restart,
+    /// It was paused.
+    Pause,
+    /// It resumed after a pause.
+    Resume,
+    /// A fault of its clock began or ended.
+    Clock,
+    /// It was requested to leave the cluster.
+    Leave,
+    /// It was requested to rejoin the cluster.
+    Join,
+}
+
+/// The name used in files.
+impl From<NodeChange> for &'static str {
+    fn from(change: NodeChange) -> Self {
+        match change {
+            NodeChange::Death(death) => death.name().name(),
+            NodeChange::Stop => "stop",
+            NodeChange::Restart => "restart",
+            NodeChange::Pause => "pause",
+            NodeChange::Resume => "resume",
+            NodeChange::Clock => "clock",
+            NodeChange::Leave => "leave",
+            NodeChange::Join => "join",
+        }
+    }
 }
 
 /// A stage in the lifecycle of a message.
@@ -81,6 +106,11 @@ pub enum Fate {
 }
 
 impl Fate {
+    /// Whether the message reached its receiver.
+    pub const fn is_delivery(self) -> bool {
+        matches!(self, Self::Delivered | Self::Late | Self::Again)
+    }
+
     /// The name used in files.
     pub const fn name(self) -> &'static str {
         match self {

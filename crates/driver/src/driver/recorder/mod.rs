@@ -9,14 +9,15 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use sibcheck_base::time::nanos;
-use sibcheck_campaign::{
-    annotation::{Annotation, AnnotationKind},
-    logs::{LogLine, LogViolation, PatternCount},
-};
+use sibcheck_campaign::logs::{LogLine, LogViolation, PatternCount};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{Process, StderrFile};
 use sibcheck_simulator::{
-    plans::LogPattern, runner::Shortfall, simulation::Nanos, workloads::Workload,
+    plans::LogPattern,
+    runner::Shortfall,
+    simulation::Nanos,
+    trace::{Annotation, AnnotationKind, TraceEvent},
+    workloads::Workload,
 };
 
 use super::{External, Packet};
@@ -315,25 +316,27 @@ impl<W: Workload> External<'_, W> {
         logs.filter(|(_, text)| !text.is_empty()).collect()
     }
 
-    /// Adds the annotations to the trace of a finished run, which has a line for each event.
-    pub(crate) fn annotate(&mut self, trace: &str) -> String {
+    /// Adds the annotations to the trace of a finished run.
+    pub(crate) fn annotate(&mut self, trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
         for node in (0..).take(self.names.len()) {
             self.record_log(node);
         }
         self.recorder
             .place(usize::MAX, self.recorder.now, self.time.is_real());
-        let (mut text, mut events) = (String::new(), trace.split_inclusive('\n'));
-        let (mut written, length) = (0, events.clone().count());
+        let length = trace.len();
+        let mut events = trace.into_iter();
+        let mut annotated = Vec::new();
+        let mut written = 0;
         for (position, annotation) in self.recorder.annotations(&self.names) {
             // The trace does not have the events of a successful recovery.
             if self.fault_rules.checks_recovery && position > length && position != usize::MAX {
                 continue;
             }
-            text.extend(events.by_ref().take(position - written));
+            annotated.extend(events.by_ref().take(position - written));
             written = position;
-            annotation.append_to(&mut text);
+            annotated.push(TraceEvent::Annotation(annotation));
         }
-        text.extend(events);
-        text
+        annotated.extend(events);
+        annotated
     }
 }
