@@ -272,7 +272,8 @@ impl SavedCase {
                 self.check_conformance_case(&self.text(files::FileKind::Case)?)
             }
             CaseKind::Fuzz(target) => {
-                let bytes = files::read(&self.path, files::FileKind::FuzzInput);
+                let bytes = File::open(&self.path)
+                    .and_then(|file| files::read_whole(file, files::FileKind::FuzzInput));
                 let bytes = bytes.map_err(|error| self.unreadable(error))?;
                 Ok(check_fuzz_input(target, &bytes))
             }

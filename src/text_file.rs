@@ -1,33 +1,29 @@
 //! Reads the users' text files, in the encodings that editors save.
 
 use std::{
-    io::{self, ErrorKind},
+    fs::File,
+    io::{self, BufReader, ErrorKind},
     path::Path,
 };
 
-use sibcheck_base::files::{FileKind, read, read_whole};
+use sibcheck_base::files::{FileKind, read_whole};
 use sibcheck_importers::import::{self, ImportError};
 
-/// How files begin that an editor saved with a byte-order mark or as UTF-16, and those that gzip has packed.
-const MARKS: [&[u8]; 4] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff", b"\x1f\x8b"];
-
-/// Reads a whole text file, as [`read`] does. It may also be UTF-16 or packed by gzip.
+/// Reads a whole text file of bounded size. It may be UTF-16, or packed by gzip.
 ///
 /// # Errors
 ///
-/// As [`read`], and when it is not UTF-8.
+/// When it cannot be read, is too long for its kind, or is no text.
 pub(crate) fn read_text(path: &Path, kind: FileKind) -> io::Result<String> {
-    let mut text = read(path, kind)?;
-    if MARKS.iter().any(|mark| text.starts_with(mark)) {
-        let opened = import::open(&text[..]).map_err(|error| match error {
-            ImportError::Io { source, .. } => source,
-            other => io::Error::new(ErrorKind::InvalidData, other.to_string()),
-        })?;
-        text = read_whole(opened, kind)?;
-    }
+    let input = import::decode(BufReader::new(File::open(path)?)).map_err(|error| match error {
+        ImportError::Io { source, .. } => source,
+        other => io::Error::new(ErrorKind::InvalidData, other.to_string()),
+    })?;
+    let text = read_whole(input, kind)?;
     String::from_utf8(text)
         .map_err(|error| io::Error::new(ErrorKind::InvalidData, error.utf8_error()))
 }
+
 #[cfg(test)]
 mod tests {
     use std::fs;

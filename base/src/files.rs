@@ -10,6 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use tempfile::{Builder, NamedTempFile};
 
 /// The kind of a file that is read as a whole.
@@ -51,13 +52,21 @@ impl FileKind {
     }
 }
 
-/// Reads a whole file. O(length), which is bounded.
+/// The text of an input, without its byte-order mark. It is converted to UTF-8 if the mark is that of UTF-16.
+pub fn decoded(input: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(input)
+}
+
+/// Reads a whole text file, [`decoded`]. O(length), which is bounded.
 ///
 /// # Errors
 ///
 /// When the file cannot be read, or exceeds the size limit of its kind, which the message then names.
 pub fn read(path: &Path, kind: FileKind) -> io::Result<Vec<u8>> {
-    read_whole(File::open(path)?, kind)
+    read_whole(decoded(File::open(path)?), kind)
 }
 
 /// Reads an input to its end, up to the size limit of its kind.

@@ -35,12 +35,7 @@ impl KeptCase {
     pub fn at(path: PathBuf) -> io::Result<Self> {
         let known = match files::read(&path.with_extension(KNOWN_EXTENSION), files::FileKind::Case)
         {
-            Ok(label) => Some(
-                String::from_utf8_lossy(&label)
-                    .trim_start_matches('\u{feff}')
-                    .trim()
-                    .to_owned(),
-            ),
+            Ok(label) => Some(String::from_utf8_lossy(&label).trim().to_owned()),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             Err(error) => return Err(error),
         };
@@ -184,4 +179,26 @@ pub struct KeptResult {
     pub state: KeptState,
     /// A description of the outcome; empty if the case passed.
     pub detail: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_base::temporary::Temporary;
+
+    use super::*;
+
+    #[test]
+    fn a_mark_is_read_in_the_encodings_that_editors_save() {
+        let folder = Temporary::new("test").unwrap();
+        for mark in [
+            &b"ab\n"[..],
+            b"\xef\xbb\xbfab\r\n",
+            b"\xff\xfea\0b\0",
+            b"\xfe\xff\0a\0b",
+        ] {
+            fs::write(folder.path().join("case.known"), mark).unwrap();
+            let case = KeptCase::at(folder.path().join("case.json")).unwrap();
+            assert_eq!(case.known.as_deref(), Some("ab"));
+        }
+    }
 }

@@ -121,9 +121,7 @@ fn file_name(name: &str) -> String {
 pub fn read_case(path: &Path) -> Result<String, String> {
     let bytes =
         files::read(path, files::FileKind::Plan).map_err(|error| unreadable(path, error))?;
-    Ok(String::from_utf8_lossy(&bytes)
-        .trim_start_matches('\u{feff}')
-        .to_owned())
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// The name of the test that runs, if its thread has it.

@@ -87,9 +87,7 @@ impl StandaloneTest {
             finding,
             contract: &contract,
             adapter,
-            source: String::from_utf8_lossy(&source)
-                .trim_start_matches('\u{feff}')
-                .replace("\r\n", "\n"),
+            source: String::from_utf8_lossy(&source).replace("\r\n", "\n"),
             folder: folder.canonicalize()?,
             about: observe(
                 &calls[..calls.len() - usize::from(!finding.is_violation())],

@@ -104,7 +104,6 @@ impl Builder<'_> {
             let constraint = format!("//go:build go1.{version}");
             let text = files::read(self.source, files::FileKind::Plan).map_err(machine)?;
             let text = String::from_utf8_lossy(&text)
-                .trim_start_matches('\u{feff}')
                 .replacen("//go:build", "//", 1)
                 .replace("// +build", "//");
             let adapter = format!(

@@ -46,7 +46,7 @@ pub(crate) use mapping::outcome_rules::is_result_field;
 pub use objects::described::DeclaredObject;
 pub use remark::Remark;
 pub use sibcheck_checkers::numbers::make_numbers_exact;
-pub use syntax::encoding::open;
+pub use syntax::encoding::{decode, open};
 pub use syntax::plain::write_registers;
 #[cfg(feature = "foreign-formats")]
 pub use syntax::values::check_depth;
@@ -92,7 +92,6 @@ impl Format {
     /// the reader of this project's own format, which reports what is wrong with it.
     pub fn detect(beginning: &[u8]) -> Option<Self> {
         let text = beginning.trim_ascii_start();
-        let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         let then = |bytes: &[u8]| bytes.trim_ascii_start().first().copied();
         let is_log = || {
             let mut lines = text.split(|byte| *byte == b'\n');

@@ -1,12 +1,13 @@
 //! Decodes the bytes of a file to UTF-8: decompresses gzip, converts UTF-16, and removes byte-order
 //! marks.
 
-use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::io::{BufRead, BufReader, Cursor, Read};
 
 #[cfg(feature = "foreign-formats")]
 use flate2::bufread::MultiGzDecoder;
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;
+use sibcheck_base::files;
 use sibcheck_checkers::bounded;
 
 use super::wrapped::{self, IsOperation, OWN};
@@ -14,6 +15,9 @@ use crate::import::ImportError;
 
 /// How much of a file is examined to detect its encoding and format.
 const BEGINNING: u64 = 1 << 20;
+
+/// How much text is decoded at once.
+const BUFFER_BYTES: usize = 1 << 16;
 
 /// The first bytes of gzip files.
 const GZIP: &[u8] = b"\x1f\x8b";
@@ -63,15 +67,17 @@ pub(crate) fn open_with<'r>(
 }
 
 /// The text of a file as UTF-8, with its values as they stand.
-pub(crate) fn decode<'r>(
-    mut reader: impl BufRead + 'r,
-) -> Result<Box<dyn BufRead + 'r>, ImportError> {
+///
+/// # Errors
+///
+/// As [`open`].
+pub fn decode<'r>(mut reader: impl BufRead + 'r) -> Result<Box<dyn BufRead + 'r>, ImportError> {
     let head = head(&mut reader)?;
     #[cfg(feature = "foreign-formats")]
     if head.starts_with(GZIP) {
         // Several gzip members in a row form one file.
         let unpacked = MultiGzDecoder::new(Cursor::new(head).chain(reader));
-        return text(BufReader::with_capacity(1 << 16, unpacked));
+        return text(unpacked);
     }
     text(Cursor::new(head).chain(reader))
 }
@@ -83,39 +89,17 @@ fn head(reader: &mut impl Read) -> Result<Vec<u8>, ImportError> {
     Ok(head)
 }
 
-fn text<'r>(mut reader: impl BufRead + 'r) -> Result<Box<dyn BufRead + 'r>, ImportError> {
-    let io = |source| ImportError::Io { line: 1, source };
-    let mut head = head(&mut reader)?;
+/// Decodes what is not compressed. The first [`BufRead::fill_buf`] returns the whole beginning.
+fn text<'r>(reader: impl Read + 'r) -> Result<Box<dyn BufRead + 'r>, ImportError> {
+    let mut reader = BufReader::with_capacity(BUFFER_BYTES, files::decoded(reader));
+    let head = head(&mut reader)?;
     if let Some((_, name, unpack)) = PACKED.iter().find(|(magic, ..)| head.starts_with(magic)) {
         return Err(ImportError::NoHistory {
             found: format!("a {name} file"),
             remedy: format!("unpack it: {unpack} FILE | sibcheck verify -"),
         });
     }
-    let unit: Option<fn([u8; 2]) -> u16> = match head[..] {
-        [0xff, 0xfe, ..] => Some(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => Some(u16::from_be_bytes),
-        _ => None,
-    };
-    if let Some(unit) = unit {
-        bounded::read_whole(&mut reader, &mut head).map_err(io)?;
-        head = from_utf16(&head[2..], unit).map_err(io)?;
-    } else if head.starts_with(b"\xef\xbb\xbf") {
-        head.drain(..3);
-    }
     Ok(Box::new(Cursor::new(head).chain(reader)))
-}
-
-fn from_utf16(text: &[u8], unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
-    let invalid = |error: String| io::Error::new(io::ErrorKind::InvalidData, error);
-    let (units, rest) = text.as_chunks::<2>();
-    if !rest.is_empty() {
-        return Err(invalid("half a character of UTF-16".into()));
-    }
-    let chars = char::decode_utf16(units.iter().map(|pair| unit(*pair)));
-    let text: Result<String, _> = chars.collect();
-    text.map(String::into_bytes)
-        .map_err(|error| invalid(error.to_string()))
 }
 
 /// Whether a text begins with a JSON object that spans lines, as `jq .` and editors write it, or with an array of this
