@@ -2,8 +2,12 @@
 
 /// A number with a noun: `1 node`, `3 nodes`, `1,000 nodes`.
 pub fn count(number: u64, what: &str) -> String {
-    let plural = if number == 1 { "" } else { "s" };
-    format!("{} {what}{plural}", thousands(number))
+    format!("{} {what}{}", thousands(number), plural(number))
+}
+
+/// The ending of a noun that follows this number.
+pub const fn plural(number: u64) -> &'static str {
+    if number == 1 { "" } else { "s" }
 }
 
 /// A number with separators: `1,234,567`.

@@ -21,6 +21,14 @@ pub fn text(bytes: &[u8]) -> String {
     text
 }
 
+/// A text, or its first `max` characters and an ellipsis. O(`max`).
+pub fn shortened(text: &str, max: usize) -> String {
+    match text.char_indices().nth(max) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
 /// A line of a log as text, without colours, tabs and trailing white space. O(length).
 pub fn log_line(line: &[u8]) -> String {
     text(without_colors(line).trim_ascii_end()).replace('\t', "    ")

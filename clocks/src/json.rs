@@ -5,7 +5,7 @@
 //! which are those of our own files.
 
 use serde_json::{Value, json};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, readable::shortened};
 
 use super::{Actor, ClockError, Dot, VectorClock};
 
@@ -182,11 +182,7 @@ fn shape(expected: &'static str, value: &Value) -> ClockError {
 
 /// The start of a value, short enough for a message.
 fn excerpt(value: &Value) -> String {
-    let text = value.to_string();
-    match text.char_indices().nth(EXCERPT_CHARS) {
-        Some((end, _)) => format!("{}…", Outside(&text[..end])),
-        None => Outside(text).to_string(),
-    }
+    Outside(shortened(&value.to_string(), EXCERPT_CHARS)).to_string()
 }
 
 #[cfg(test)]

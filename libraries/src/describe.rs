@@ -1,6 +1,7 @@
 //! Describes the steps, calls and values of a script.
 
 use serde_json::{Value as Json, json};
+use sibcheck_base::readable;
 
 use crate::{
     compiled::{AdapterCall, Argument, CompiledScript, ReportedStep, ResultUse},
@@ -19,9 +20,7 @@ pub(crate) fn excerpt(value: &Json) -> String {
 
 /// A text, cut off if it is long.
 pub(crate) fn shortened(text: &str) -> String {
-    text.char_indices()
-        .nth(MAX_EXCERPT_CHARS)
-        .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+    readable::shortened(text, MAX_EXCERPT_CHARS)
 }
 
 /// The step that has set a variable, unless that holds a replica or is temporary.

@@ -1,6 +1,8 @@
 //! What answers about siblings should have been, in a few words beside each.
 
-use super::{Describer, counted};
+use sibcheck_base::numbers::count;
+
+use super::Describer;
 use crate::{
     history::OpId,
     verdict::{Difference, SiblingFinding},
@@ -101,9 +103,10 @@ impl Describer<'_> {
                 read,
                 format!("have {} without {}", value(by), value(superseded)),
             ),
-            SiblingFinding::TooManySiblings { read, chains } => {
-                (read, format!("have {} at most", counted(chains)))
-            }
+            SiblingFinding::TooManySiblings { read, chains } => (
+                read,
+                format!("have {} at most", count(chains as u64, "sibling")),
+            ),
             SiblingFinding::SiblingDropped {
                 read,
                 write,

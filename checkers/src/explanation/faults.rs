@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::numbers::count;
+
 use super::{Describer, time, timeline::FaultInSpan};
 use crate::history::{AffectedMessage, FaultKind, FaultRecord, NAMELESS, Name, Party};
 use crate::object::Object;
@@ -14,7 +16,7 @@ impl<A: Object> Describer<'_, A> {
     pub(super) fn fault(&self, within: &FaultInSpan<'_>) -> String {
         let fault = within.fault;
         let (messages, _) = within.messages();
-        let many = counted(messages, "message");
+        let many = count(messages, "message");
         let lasted = match fault.ended {
             Some(ended) => format!("from {} to {}", time(fault.began), time(ended)),
             None => format!("from {} on", time(fault.began)),
@@ -212,7 +214,7 @@ fn crashed(fault: &FaultRecord) -> String {
     match fault.unsynced {
         Some(0) => "crashed".to_owned(),
         Some(records) => {
-            let records = counted(records, "record");
+            let records = count(records, "record");
             format!("crashed and lost what it had not synced ({records})")
         }
         None => "was killed".to_owned(),
@@ -224,7 +226,7 @@ fn lost_power(fault: &FaultRecord) -> String {
     match fault.unsynced {
         Some(0) => "lost power, and had synced all that it had written to files".to_owned(),
         Some(files) => {
-            let files = counted(files, "file");
+            let files = count(files, "file");
             format!("lost power and what it had not synced ({files} rolled back)")
         }
         None => "lost power and its unsynced writes".to_owned(),
@@ -235,7 +237,7 @@ fn lost_power(fault: &FaultRecord) -> String {
 fn got_old_disk(fault: &FaultRecord) -> String {
     let lacked = fault.unsynced.filter(|newer| *newer > 0);
     let lacked = lacked.map_or_else(String::new, |newer| {
-        format!(" that lacked {}", counted(newer, "change"))
+        format!(" that lacked {}", count(newer, "change"))
     });
     format!("crashed, and its disk was replaced by an old copy{lacked}")
 }
@@ -248,10 +250,6 @@ fn back(fault: &FaultRecord, messages: u64) -> String {
     };
     match messages {
         0 => back,
-        _ => format!("{back} and missed {}", counted(messages, "message")),
+        _ => format!("{back} and missed {}", count(messages, "message")),
     }
-}
-
-fn counted(number: u64, what: &str) -> String {
-    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }

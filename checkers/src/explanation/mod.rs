@@ -16,6 +16,7 @@ use std::{
 };
 
 use serde_json::{Value as Json, json};
+use sibcheck_base::numbers::thousands;
 
 use crate::{
     display,
@@ -441,22 +442,8 @@ fn elided(number: usize, describe_item: impl Fn(usize) -> String) -> String {
     let list = items.join(", ");
     match number.saturating_sub(SIBLINGS) {
         0 => list,
-        more => format!("{list}, … and {} more", grouped(more)),
+        more => format!("{list}, … and {} more", thousands(more as u64)),
     }
-}
-
-/// `1234567` as `1,234,567`.
-fn grouped(number: usize) -> String {
-    let digits = number.to_string();
-    let (first, others) = digits.split_at((digits.len() - 1) % 3 + 1);
-    let others = others.as_bytes().chunks(3).map(String::from_utf8_lossy);
-    others.fold(first.to_owned(), |grouped, digits| {
-        format!("{grouped},{digits}")
-    })
-}
-
-fn counted(siblings: usize) -> String {
-    format!("{siblings} sibling{}", if siblings == 1 { "" } else { "s" })
 }
 
 fn describe_version(version: Option<&Version>) -> String {
@@ -480,7 +467,7 @@ impl Display for Notation<'_, ReportedClock> {
         }
         match entries.len().saturating_sub(ENTRIES) {
             0 => f.write_str("}"),
-            more => write!(f, ", … and {} more}}", grouped(more)),
+            more => write!(f, ", … and {} more}}", thousands(more as u64)),
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Explains the findings of the sibling checker.
 
-use super::{Describer, Explanation, counted, kinds};
+use sibcheck_base::numbers::count;
+
+use super::{Describer, Explanation, kinds};
 use crate::{
     display,
     history::OpId,
@@ -52,7 +54,7 @@ impl Describer<'_> {
             SiblingFinding::TooManySiblings { read, chains } => {
                 let returned = self.answered(read).map_or(0, |read| read.siblings.len());
                 kinds::SIBLING_EXPLOSION
-                    .explain(format!("{} returned {} for key {key}, but at most {chains} can be concurrent", reader(read), counted(returned)))
+                    .explain(format!("{} returned {} for key {key}, but at most {chains} can be concurrent", reader(read), count(returned as u64, "sibling")))
                     .with("Every other write is covered by the context of its own client's next write")
             }
             SiblingFinding::SiblingDropped {

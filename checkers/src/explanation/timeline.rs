@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
+use sibcheck_base::numbers::plural;
 
 use super::Describer;
 use crate::{
@@ -152,10 +153,9 @@ fn number(listed: &[OpId], op: OpId) -> Option<usize> {
 }
 
 fn left_out(number: usize, what: &str) -> Option<Moment> {
-    let plural = if number == 1 { "" } else { "s" };
     (number > 0).then(|| Moment {
         label: String::new(),
-        text: format!("… {number} more {what}{plural}"),
+        text: format!("… {number} more {what}{}", plural(number as u64)),
         what: MomentKind::LeftOut(number),
     })
 }

@@ -62,6 +62,7 @@ mod writer;
 use std::io;
 
 use serde_json::Value as Json;
+use sibcheck_base::numbers::plural;
 
 use crate::{
     history::{Actions, History},
@@ -169,7 +170,7 @@ pub enum FormatError {
     /// There are fewer faults than the header says.
     #[error(
         "after line {line}: the header announces {announced} fault{} and the file holds {found}; it was cut off, or edited without the header: correct \"faults\"",
-        if *announced == 1 { "" } else { "s" }
+        plural(*announced)
     )]
     MissingFaults {
         /// The last line, from 1.
@@ -182,7 +183,7 @@ pub enum FormatError {
     /// There are more or fewer operations than the header says.
     #[error(
         "after line {line}: the header announces {announced} operation{} and the file holds {found}; it was cut off, or edited without the header: correct \"operations\"",
-        if *announced == 1 { "" } else { "s" }
+        plural(*announced)
     )]
     WrongCount {
         /// The last line, from 1.

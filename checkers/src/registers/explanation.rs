@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
+use sibcheck_base::numbers::plural;
 
 use super::{
     Budget,
@@ -138,12 +139,11 @@ impl Object for Action {
 
 impl VerdictFigures for Figures {
     fn how_decided(&self) -> Option<String> {
-        let many = |count: u64| if count == 1 { "" } else { "s" };
         let zones = (self.keys_by_zones > 0).then(|| {
             let count = self.keys_by_zones;
             format!(
                 "{count} register{} without a search, as values are unique",
-                many(count)
+                plural(count)
             )
         });
         let search = (self.keys_by_search > 0).then(|| {
@@ -151,7 +151,7 @@ impl VerdictFigures for Figures {
             let steps = self.search_steps;
             format!(
                 "{count} register{} by a search of {steps} steps",
-                many(count)
+                plural(count)
             )
         });
         let parts: Vec<String> = zones.into_iter().chain(search).collect();

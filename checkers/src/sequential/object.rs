@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
+use sibcheck_base::numbers::plural;
 
 use super::{Exchange, ModelError, SequentialHistory};
 use crate::{
@@ -149,7 +150,7 @@ impl Object for Exchange {
     fn explain(_: &SequentialHistory, violation: &Violation<Self>) -> Explanation {
         let DeadEnd { length, state, .. } = &violation.finding;
         let state = display::value(state);
-        let plural = if *length == 1 { "" } else { "s" };
+        let plural = plural(*length as u64);
         kinds::NOT_LINEARIZABLE.explain(format!("the longest valid order has {length} operation{plural}, and none can follow in its state, {state}"))
     }
 

@@ -20,7 +20,7 @@ use sibcheck_simulator::{
 const MAX_KEYS: usize = 2_000_000;
 
 /// How much of a line is quoted, and how much of all first lines is kept for that.
-const MAX_QUOTE_BYTES: usize = 1_000;
+const MAX_QUOTE_CHARS: usize = 1_000;
 const MAX_QUOTED_BYTES: usize = 16 << 20;
 
 /// Where a line comes from.
@@ -164,9 +164,9 @@ fn text_of(bytes: &[u8]) -> Cow<'_, str> {
 }
 
 fn quote(text: &str) -> Box<str> {
-    let (start, rest) = text.split_at(text.floor_char_boundary(MAX_QUOTE_BYTES));
-    let mark = if rest.is_empty() { "" } else { "…" };
-    format!("{}{mark}", start.replace('\t', "    ")).into()
+    readable::shortened(text, MAX_QUOTE_CHARS)
+        .replace('\t', "    ")
+        .into()
 }
 
 /// A hash that is the same in every run.

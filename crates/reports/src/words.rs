@@ -1,16 +1,8 @@
-//! Wraps, shortens and uncolours text.
+//! Wraps and uncolours text.
 
 /// A report without its colours.
 pub fn uncoloured(text: &str) -> String {
     String::from_utf8_lossy(&sibcheck_base::readable::without_colors(text.as_bytes())).into_owned()
-}
-
-/// The start of a text, up to so many characters and an ellipsis.
-pub(crate) fn shortened(mut text: String, max: usize) -> String {
-    if let Some((end, _)) = text.char_indices().nth(max) {
-        text.replace_range(end.., "…");
-    }
-    text
 }
 
 /// Wraps text to a width, with one indent for the first line and one for the others.

@@ -5,14 +5,11 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use sibcheck_base::{numbers::count, sorting::Order};
+use sibcheck_base::{numbers::count, readable::shortened, sorting::Order};
 use sibcheck_checkers::AnyCheckedHistory;
 use sibcheck_simulator::trace::TraceEvent;
 
-use crate::{
-    timeline::{self, Category, TimelineRow},
-    words::shortened,
-};
+use crate::timeline::{self, Category, TimelineRow};
 
 /// The limits for the rows of one page.
 const MAX_ROWS: usize = 150_000;
@@ -89,7 +86,7 @@ fn select(rows: &[TimelineRow]) -> Vec<(usize, String)> {
     let lines = nearest
         .into_iter()
         .take(MAX_ROWS)
-        .map(|at| (at, shortened(rows[at].to_string(), MAX_ROW_LENGTH)));
+        .map(|at| (at, shortened(&rows[at].to_string(), MAX_ROW_LENGTH)));
     let mut bytes = 0;
     let fitting = lines.take_while(|(_, line)| {
         bytes += line.len();

@@ -9,6 +9,7 @@ use std::{
 };
 
 use serde_json::Value as Json;
+use sibcheck_base::readable::shortened;
 use sibcheck_base::sorting::Order;
 use sibcheck_checkers::{
     AnyCheckedHistory,
@@ -22,7 +23,6 @@ use super::{
     trace::{Fate, Trace, TraceMessage, is_handshake},
     ways::Propagation,
 };
-use crate::words::shortened;
 
 /// A message between two lanes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Arrow {
             sent: message.sent,
             ended: message.ended,
             fate: message.fate,
-            content: shortened(content, MAX_CONTENT_LENGTH),
+            content: shortened(&content, MAX_CONTENT_LENGTH),
         })
     }
 }

@@ -1,10 +1,10 @@
 //! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
-use sibcheck_base::{numbers::count, outside::Outside, traceback};
+use sibcheck_base::{numbers::count, outside::Outside, readable::shortened, traceback};
 use sibcheck_checkers::{AnyCheckedHistory, explanation::moment, history::Clock};
 use sibcheck_simulator::trace::{self, Annotation, AnnotationKind, Fate, TraceEvent};
 
-use crate::words::{shortened, wrapped};
+use crate::words::wrapped;
 
 /// The most notes on files, and the characters of each. The timeline has them all.
 const MAX_FILE_NOTES: usize = 4;
@@ -48,7 +48,7 @@ fn first_thread_error(trace: &[TraceEvent]) -> Option<String> {
         |ns| moment(Clock::Nanoseconds, ns),
     );
     Some(shortened(
-        format!("{when} {node} logged an error: {summary}"),
+        &format!("{when} {node} logged an error: {summary}"),
         MAX_NOTE_LENGTH,
     ))
 }
@@ -86,7 +86,7 @@ fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String
     let (earlier, last) = effects.split_at(effects.len().saturating_sub(MAX_FILE_NOTES));
     let note = |Annotation { ns, node, text, .. }: &&Annotation| {
         shortened(
-            format!(
+            &format!(
                 "{} {node} {text}",
                 moment(Clock::Nanoseconds, ns.unsigned_abs())
             ),

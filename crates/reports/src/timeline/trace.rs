@@ -2,13 +2,14 @@
 
 use serde::Deserialize;
 use serde_json::{Value as Json, value::RawValue};
+use sibcheck_base::readable::shortened;
 use sibcheck_checkers::history::Name;
 use sibcheck_simulator::trace::{
     Annotation, AnnotationKind, Fate, MessageEvent, NodeChange, TraceEvent,
 };
 
 use super::{Category, FROM, TO, TimelineRow};
-use crate::{picture::is_handshake, words::shortened};
+use crate::picture::is_handshake;
 
 /// How many characters of a message are repeated at its arrival.
 const REPEATED_LENGTH: usize = 500;
@@ -121,7 +122,7 @@ fn message_row(line: &MessageEvent, nodes: &[Name]) -> TimelineRow {
         Some(number) => (
             to,
             (FROM, from),
-            format!("#{number} {}", shortened(content, REPEATED_LENGTH)),
+            format!("#{number} {}", shortened(&content, REPEATED_LENGTH)),
         ),
     };
     TimelineRow {

@@ -1,5 +1,7 @@
 //! Summarizes on one screen how a program of no known dialect reacted to the probes.
 
+use sibcheck_base::readable::shortened;
+
 use crate::driver::{FailureKind, NodeFailure};
 
 /// The number of different reactions that are listed.
@@ -53,10 +55,17 @@ impl Refusals {
             requests,
         } in self.0.iter().take(MAX_REACTIONS)
         {
-            lines.push(format!("  {}: {}", requests.join(", "), shortened(summary)));
+            lines.push(format!(
+                "  {}: {}",
+                requests.join(", "),
+                shortened(summary, MAX_LINE)
+            ));
             if !details.is_empty() && !std::mem::replace(&mut has_details, true) {
                 let last = &details[details.len().saturating_sub(MAX_DETAILS)..];
-                lines.extend(last.iter().map(|line| format!("    {}", shortened(line))));
+                lines.extend(
+                    last.iter()
+                        .map(|line| format!("    {}", shortened(line, MAX_LINE))),
+                );
             }
         }
         if let more @ 1.. = self.0.len().saturating_sub(MAX_REACTIONS) {
@@ -72,13 +81,5 @@ impl Refusals {
                 lines.join("\n")
             ),
         )
-    }
-}
-
-/// Cuts a line off at [`MAX_LINE`] characters.
-fn shortened(line: &str) -> String {
-    match line.char_indices().nth(MAX_LINE) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line.to_owned(),
     }
 }

@@ -1,11 +1,12 @@
 //! The events of Jepsen's nemesis, which injects faults. Reports show them, and no verdict depends on them.
 
+use sibcheck_base::readable::shortened;
 use sibcheck_checkers::raw_json::Raw;
 
 use super::{columns::Column, fields::Fields};
 
 /// The most bytes that are kept of an event's value: enough for a partition of five nodes with long names.
-const MAX_VALUE_BYTES: usize = 1_000;
+const MAX_VALUE_CHARS: usize = 1_000;
 
 /// What the nemesis began or did.
 #[derive(Clone, Debug)]
@@ -22,12 +23,10 @@ impl NemesisEvent {
             "nil" | "null" => "",
             value => value,
         };
-        let kept = &value[..value.floor_char_boundary(MAX_VALUE_BYTES)];
-        let ellipsis = if kept.len() < value.len() { "…" } else { "" };
         Self {
             line,
             function: function.trim_start_matches(':').to_owned(),
-            value: format!("{kept}{ellipsis}"),
+            value: shortened(value, MAX_VALUE_CHARS),
         }
     }
 

@@ -2,6 +2,8 @@
 
 use std::{fmt, fs::File, io};
 
+use sibcheck_base::numbers::plural;
+
 use crate::sparse::for_each_difference;
 
 /// The effect of a power loss on one name. Lengths are in bytes, and 0 for anything but a file.
@@ -42,7 +44,7 @@ impl Change {
 
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bytes = |count: u64| format!("{count} byte{}", if count == 1 { "" } else { "s" });
+        let bytes = |count: u64| format!("{count} byte{}", plural(count));
         match *self {
             Self::Vanished(length) => write!(
                 f,
