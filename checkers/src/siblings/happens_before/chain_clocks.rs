@@ -14,6 +14,8 @@
 //!
 //! O(n × chains) for n operations, with up to [`MAX_CHAINS`] chains.
 
+use fixedbitset::FixedBitSet;
+
 use super::writes_of_origins;
 use crate::{
     history::{OpId, Operation, Status, TimeNs},
@@ -48,7 +50,7 @@ pub(crate) struct ChainClocks {
     /// the position of the first read there that returned it.
     first_reads: Vec<(u32, u32, u32)>,
     /// A bit for each operation, by its place: whether a write of its key happened before it.
-    have_past: Vec<u64>,
+    have_past: FixedBitSet,
 }
 
 /// What a client knows once a read of it has completed.
@@ -80,7 +82,7 @@ impl ChainClocks {
 
     /// True when a write of the operation's key happened before it. This is exact.
     pub(crate) fn has_past(&self, place: usize) -> bool {
-        self.have_past[place / 64] >> (place % 64) & 1 == 1
+        self.have_past.contains(place)
     }
 
     /// What the client knows when a read has completed.
@@ -168,7 +170,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
                 rows: vec![0; many * width],
                 positions: vec![None; many],
                 first_reads: Vec::new(),
-                have_past: vec![0; many.div_ceil(64)],
+                have_past: FixedBitSet::with_capacity(many),
             },
             chains: (0..chains).map(|_| chain()).collect(),
             alone: Vec::new(),
@@ -211,7 +213,7 @@ impl<'p, 'h> Sweep<'p, 'h> {
             chain.knows.keys = KeySets::NOTHING;
         }
         if self.keys.holds(chain.knows.keys, operation.key) {
-            self.clocks.have_past[place / 64] |= 1 << (place % 64);
+            self.clocks.have_past.insert(place);
         }
         if kind == OpKind::Write {
             self.keys_of_writes[op.at()] = Some(Index::new(chain.knows.keys));

@@ -16,6 +16,7 @@ use crate::{
 
 pub use errors::HistoryError;
 use errors::validate;
+use fixedbitset::FixedBitSet;
 use passes::Passes;
 pub(crate) use values::{hash_of, same_value};
 
@@ -170,24 +171,6 @@ impl OpRecord {
     }
 }
 
-/// A set of operations: a bit for each.
-struct OpSet(Vec<u64>);
-
-impl OpSet {
-    /// The empty set, for so many operations.
-    fn of(operations: usize) -> Self {
-        Self(vec![0; operations.div_ceil(64)])
-    }
-
-    fn insert(&mut self, op: OpId) {
-        self.0[op.at() / 64] |= 1 << (op.0 % 64);
-    }
-
-    fn contains(&self, op: OpId) -> bool {
-        self.0[op.at() / 64] >> (op.0 % 64) & 1 == 1
-    }
-}
-
 /// The start and length of a range.
 type LinkRange = (usize, usize);
 
@@ -266,13 +249,13 @@ impl<'h> Provenance<'h> {
 
     /// Numbers the operations that can matter and the clients of each key, and finds each
     /// operation's predecessors by the same client. `traced` are the writes that left a trace.
-    fn number_by_key(&mut self, traced: &OpSet) {
+    fn number_by_key(&mut self, traced: &FixedBitSet) {
         let mut last_of_client = vec![LastOfClient::default(); self.history.clients.len()];
         for key in 0..self.history.keys.len() {
             let range = self.key_starts[key]..self.key_starts[key + 1];
             let ids = &self.by_key[range.clone()];
             let records = &mut self.records[range];
-            let many = number(ids.iter().filter(|id| traced.contains(**id)).count());
+            let many = number(ids.iter().filter(|id| traced.contains(id.at())).count());
             self.traced[key] = many;
             let mut first = 0;
             let mut last = many;
@@ -282,7 +265,7 @@ impl<'h> Provenance<'h> {
             let places = (0..).map(Place::of_number).zip(ids);
             for ((place, &id), op) in places.zip(records.iter_mut()).filter(|(_, op)| matter(op)) {
                 let next = match op.kind {
-                    OpKind::Write if traced.contains(id) => &mut first,
+                    OpKind::Write if traced.contains(id.at()) => &mut first,
                     OpKind::Write => &mut last,
                     OpKind::Read | OpKind::Nothing => &mut reads,
                 };

@@ -1,8 +1,10 @@
 //! The passes through a history that match reads to the writes that they returned.
 
+use fixedbitset::FixedBitSet;
+
 use super::{
-    HistoryError, LinkRange, OpRecord, OpSet, Provenance, ValueOrigin, errors::validate_source,
-    number, values::WriteIndex,
+    HistoryError, LinkRange, OpRecord, Provenance, ValueOrigin, errors::validate_source, number,
+    values::WriteIndex,
 };
 use crate::{
     history::{Action, OpId, Operation, Read, Status, TimeNs, Write},
@@ -21,20 +23,20 @@ pub(super) struct Passes<'h> {
     /// For each key the position of its next operation.
     next: Vec<usize>,
     /// The writes that were acknowledged or returned, and those whose version was reported.
-    traced: OpSet,
+    traced: FixedBitSet,
 }
 
 impl<'h> Passes<'h> {
     /// Also returns the writes that left a trace.
     pub(super) fn over(
         provenance: Provenance<'h>,
-    ) -> Result<(Provenance<'h>, OpSet), HistoryError> {
+    ) -> Result<(Provenance<'h>, FixedBitSet), HistoryError> {
         let history = provenance.history;
         let mut passes = Self {
             index: WriteIndex::of(history),
             noted: 0,
             next: provenance.key_starts.clone(),
-            traced: OpSet::of(history.operations.len()),
+            traced: FixedBitSet::with_capacity(history.operations.len()),
             provenance,
         };
         for (id, op) in history.numbered() {
@@ -90,7 +92,7 @@ impl<'h> Passes<'h> {
     ) -> (LinkRange, Option<OpId>) {
         let may_be_applied = op.status != Status::Fail;
         if may_be_applied && (op.status == Status::Ok || write.version.is_some()) {
-            self.traced.insert(id);
+            self.traced.insert(id.at());
         }
         let sources = &mut self.provenance.sources;
         let begin = sources.len();
@@ -122,7 +124,7 @@ impl<'h> Passes<'h> {
             }
             let origin = origin.unwrap_or(ValueOrigin::ThinAir(ThinAir::NeverWritten));
             if let ValueOrigin::Write(write) = origin {
-                self.traced.insert(write);
+                self.traced.insert(write.at());
             }
             self.provenance.origins.push(origin);
         }

@@ -3,6 +3,7 @@
 //! A behaviour is a pair of consecutive events at a node: messages by type and fate, crashes, restarts and
 //! pauses (after Mallory, Meng et al. 2023). Behaviours are hashed into a fixed range, so a search needs flat memory.
 
+use fixedbitset::FixedBitSet;
 use sibcheck_base::random::mixed;
 
 use super::Recording;
@@ -15,14 +16,14 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Behaviours {
     first: Vec<u16>,
-    seen: Vec<u64>,
+    seen: FixedBitSet,
 }
 
 impl Default for Behaviours {
     fn default() -> Self {
         Self {
             first: Vec::new(),
-            seen: vec![0; Self::RANGE / 64],
+            seen: FixedBitSet::with_capacity(Self::RANGE),
         }
     }
 }
@@ -35,9 +36,7 @@ impl Behaviours {
     pub fn add(&mut self, parts: [u64; 3]) {
         let [low, high, ..] = parts.into_iter().fold(0, mixed).to_le_bytes();
         let id = u16::from_le_bytes([low, high]);
-        let (word, bit) = (&mut self.seen[usize::from(id / 64)], 1 << (id % 64));
-        if *word & bit == 0 {
-            *word |= bit;
+        if !self.seen.put(id.into()) {
             self.first.push(id);
         }
     }
