@@ -1,7 +1,6 @@
 //! Times as other tools record them: numbers in any unit, or dates.
 
-use std::time::UNIX_EPOCH;
-
+use jiff::{fmt::temporal::Pieces, tz::Offset};
 use sibcheck_checkers::raw_json::Raw;
 
 /// A recorded time. Only the order counts, so the unit need not be known.
@@ -43,28 +42,13 @@ impl Moment {
         if let Ok(number) = text.parse() {
             return Self::of_float(number);
         }
-        let sign = text
-            .rfind(['+', '-'])
-            .filter(|sign| *sign > "2000-01-01".len());
-        let (date, offset) = text.split_at(sign.unwrap_or(text.len()));
-        let date = humantime::parse_rfc3339_weak(date.trim_end()).ok()?;
-        let since = i128::try_from(date.duration_since(UNIX_EPOCH).ok()?.as_nanos()).ok()?;
-        Some(Self(since - offset_minutes(offset)? * 60 * SECOND))
+        // Git and Ruby put a space before the offset.
+        let text = text.replace(" +", "+").replace(" -", "-");
+        let pieces = Pieces::parse(&text).ok()?;
+        let offset = pieces.to_numeric_offset().unwrap_or(Offset::UTC);
+        let time = offset.to_timestamp(pieces.date().to_datetime(pieces.time()?));
+        Some(Self(time.ok()?.as_nanosecond()))
     }
-}
-
-/// How far a time zone is ahead of UTC: `+02:00`, `-0500` or `+02`; 0 for an empty text.
-fn offset_minutes(offset: &str) -> Option<i128> {
-    let Some((sign, digits)) = offset.split_at_checked(1) else {
-        return Some(0);
-    };
-    let (hours, minutes) = digits.split_at_checked(2)?;
-    let minutes: u8 = match minutes.trim_start_matches(':') {
-        "" => 0,
-        minutes => minutes.parse().ok()?,
-    };
-    let ahead = i128::from(hours.parse::<u8>().ok()?) * 60 + i128::from(minutes);
-    Some(if sign == "-" { -ahead } else { ahead })
 }
 
 #[cfg(test)]
