@@ -57,7 +57,7 @@ Without --faults, --claim or a profile, sibcheck probes the program to choose fa
         .mut_arg("seed", |arg| {
             arg.help("The seed of the first run [default: random]")
         })
-        .mut_arg("all_faults_at_once", |arg| arg.hide(true))
+        .mut_arg("all-faults-at-once", |arg| arg.hide(true))
         .mut_arg("save_first", |arg| arg.hide(true))
         .mut_arg("shard", |arg| {
             arg.help(format!(

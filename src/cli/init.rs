@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{ArgGroup, Args};
+use clap::Args;
 use sibcheck_base::{
     outside::{self, Outside},
     temporary::Temporary,
@@ -11,18 +11,20 @@ use sibcheck_base::{
 use sibcheck_engine::SearchPolicy;
 use sibcheck_libraries::Model;
 
-use super::{Exit, Failure, output, profile_flags::ProfileFlags, terminal::Terminal};
+use super::{Exit, Failure, lists, option_flags::ProfileFlags, output, terminal::Terminal};
 use crate::{
     job::{RESULTS_FOLDER, flag},
     observer::Observer,
-    profile::{FILE_NAME, Template, values::is_dialect_file},
-    settings::Profile,
+    profile::{FILE_NAME, Template},
+    settings::{NamedDialect, Profile, values::is_dialect_file},
     subjects::{library::library_flag, program},
 };
 
+/// The heading of the options.
+const DECLARATIONS: &str = "Declarations, which are not probed";
+
 /// Write sibcheck.toml for a program, or an adapter or shim to edit
 #[derive(Debug, Args)]
-#[command(group = ArgGroup::new("program").multiple(true))]
 #[command(after_help = "Example: sibcheck init --bin 'python3 node.py' --nodes 3")]
 pub(super) struct Arguments {
     /// The node program: its command line, as a shell would split it
@@ -49,7 +51,10 @@ pub(super) struct Arguments {
     #[arg(long)]
     force: bool,
 
-    #[command(flatten, next_help_heading = "Declarations, which are not probed")]
+    #[arg(long, value_name = "NAME|FILE", help = lists::dialects(), help_heading = DECLARATIONS)]
+    dialect: Option<NamedDialect>,
+
+    #[command(flatten, next_help_heading = DECLARATIONS)]
     declared: ProfileFlags,
 }
 
@@ -58,11 +63,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         return write_adapter(adapter, arguments.model, arguments.force);
     }
     if let Some(shim) = &arguments.shim {
-        let dialect = arguments
-            .declared
-            .dialect
-            .as_ref()
-            .map(|named| named.name.as_str());
+        let dialect = arguments.dialect.as_ref().map(|named| named.name.as_str());
         return super::shim_files::write(shim, dialect, arguments.force).map(|()| Exit::Holds);
     }
     let mut shared = arguments.declared.options()?;
@@ -79,7 +80,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     shared.survives = shared.faults.take();
     let profile = Profile {
         command: Some((command.clone(), PathBuf::new())),
-        only_dialect: arguments.declared.dialect.clone(),
+        only_dialect: arguments.dialect.clone(),
         shared,
         ..Profile::default()
     };

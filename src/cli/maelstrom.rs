@@ -21,7 +21,7 @@ use super::{
     Exit, Failure, check::flags, check::print_report, command_line::CommandLine,
     format::GivenFormat, output, runs::fresh_seed,
 };
-use crate::profile::{self, values::MAX_OPERATIONS};
+use crate::{profile, settings::values::MAX_OPERATIONS};
 
 /// The number of nodes if neither their number nor their names are given. They are then called `n1`, `n2`, …
 const DEFAULT_NODES: u32 = 5;

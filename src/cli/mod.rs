@@ -22,9 +22,9 @@ mod maelstrom;
 mod man;
 mod merge;
 mod node;
+mod option_flags;
 mod output;
 mod overview;
-mod profile_flags;
 
 mod progress;
 mod prompt;

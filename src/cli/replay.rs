@@ -21,8 +21,8 @@ use super::{
     command_line::CommandLine,
     format::GivenFormat,
     library::LibraryFlags,
+    option_flags::ReplayFlags,
     output,
-    profile_flags::NetworkFlags,
     progress::ProgressTask,
     selection::{Selection, Subjects},
     terminal::Terminal,
@@ -147,7 +147,7 @@ pub(super) struct Arguments {
     faults: Vec<String>,
 
     #[command(flatten)]
-    setup: NetworkFlags,
+    setup: ReplayFlags,
 
     #[arg(
         long,
@@ -218,8 +218,7 @@ impl Arguments {
             ));
         }
         Ok(Options {
-            added_faults: changes.added,
-            declined_faults: changes.declined,
+            changes,
             node_names: self.node_names.clone(),
             time: self.time,
             nodes: self.nodes,

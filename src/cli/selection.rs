@@ -11,7 +11,7 @@ use sibcheck_base::{
 use super::{Failure, library::LibraryFlags, output};
 use crate::{
     job::{Selector, flag},
-    profile::{self, FILE_NAME, values},
+    profile::{self, FILE_NAME},
     settings::{NamedDialect, Options, Profile},
     subjects::{library::SelectedLibrary, program::SelectedProgram},
 };
@@ -260,7 +260,7 @@ impl Selection {
                 )
             })?;
         let folder = path.parent().unwrap_or(Path::new(""));
-        let mut profiles = profile::parse(&text, folder, values::dialect)
+        let mut profiles = profile::parse(&text, folder, crate::settings::values::dialect)
             .map_err(|error| refusal(path, &error.to_string()))?;
         let all = names(&profiles);
         profiles.retain(|profile| self.program_name.is_none() || profile.name == self.program_name);

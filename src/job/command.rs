@@ -5,7 +5,6 @@ use std::{
     path::PathBuf,
 };
 
-use sibcheck_campaign::WantedFaults;
 use sibcheck_engine::{
     Mode,
     rust_test::{RUNS, SEED, test_name},
@@ -14,10 +13,6 @@ use sibcheck_simulator::plans::Flags;
 use sibcheck_stores::Store;
 
 use super::Job;
-use crate::{
-    profile::values::fault_names,
-    settings::{Options, Period},
-};
 
 /// What selects the subjects of a command. It is printed as its flags, each after a space.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -38,62 +33,6 @@ pub(crate) fn flag(name: &str, value: &str) -> String {
 /// A path as a flag has it.
 fn text_of(path: Option<&PathBuf>) -> Option<impl Display> {
     path.map(|path| path.to_string_lossy())
-}
-
-/// The flags of options.
-fn flags_of(options: &Options) -> Flags {
-    let conditions = options.conditions;
-    let schedule = options.schedule;
-    let topology = conditions.topology;
-    let distribution = conditions.distribution;
-    let period = |period: Period| period.to_string().replace(' ', "");
-    let faults = options.faults.as_ref().and_then(|faults| match faults {
-        WantedFaults::Usual => None,
-        WantedFaults::All => Some("all".to_owned()),
-        WantedFaults::Named(faults) => Some(fault_names(faults).join(",")),
-    });
-    let changes = options.fault_changes().names();
-    let faults = faults.or_else(|| (!changes.is_empty()).then(|| changes.join(",")));
-    Flags::default()
-        .switch("all-faults-at-once", options.all_faults_at_once)
-        .value("ops", options.ops)
-        .value("nodes", options.nodes)
-        .value("clients", options.clients)
-        .value("keys", options.keys)
-        .value("groups", options.groups)
-        .value("faults", faults)
-        .value("leave-out", options.leave_out)
-        .value("time", options.time)
-        .value_if("topology", !topology.is_usual(), topology)
-        .value("rate", conditions.rate)
-        .value("big-values", conditions.big_values)
-        .time("latency", conditions.latency)
-        .value("period", options.period.map(period))
-        .value("recovery", options.recovery.map(period))
-        .value_if("latency-dist", !distribution.is_usual(), distribution)
-        .value("claim", options.claim)
-        .value("max-txn-length", options.max_txn_length)
-        .boolean("needs-quorum", options.agrees_first)
-        .switch("bursts", options.bursts)
-        .switch("mix-contexts", conditions.mixes_contexts)
-        .boolean("replica-monotonic", options.replica_monotonic)
-        .text("node-names", options.node_names.as_ref())
-        .boolean("strict", options.strict)
-        .value("localhost-ports", options.localhost_ports.as_ref())
-        .value("date", options.date.map(|start| start.date))
-        .text("env", options.only_env.as_ref())
-        .switch("balanced", schedule.balanced)
-        .time("steady-for", schedule.steady_for)
-        .time("fault-interval", schedule.fault_interval)
-        .value("writes-per-key", schedule.writes_per_key)
-        .text("upgrade-from", options.upgrade_from.as_ref())
-        .value("max-down", options.max_down)
-        .value("network", options.network)
-        .boolean("replace-disks", options.replace_disks)
-        .boolean("recovers", options.recovers)
-        .log_patterns(options.log_patterns())
-        .value("response-timeout-ms", options.response_timeout_ms)
-        .time("startup-timeout", options.startup_timeout)
 }
 
 impl Display for Selector {
@@ -122,7 +61,9 @@ impl Job {
                 self.dialect.as_ref().map(|dialect| &dialect.name),
             )
             .time("call-timeout", self.call_timeout);
-        let rest = flags_of(&self.options)
+        let rest = self
+            .options
+            .flags()
             .value("limits", self.limits)
             .time("for", self.duration)
             .value("jobs", self.jobs)

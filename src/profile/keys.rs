@@ -1,110 +1,63 @@
-//! The keys of a profile that set options, with how each is read and written.
+//! Reads and writes the values of a profile's keys.
 
-use std::{fmt::Display, num::NonZeroU32, str::FromStr};
+use std::fmt::Display;
 
 use sibcheck_base::outside;
-use sibcheck_campaign::WantedFaults;
-use sibcheck_simulator::{
-    plans::{LocalhostPorts, LogPattern, LogRule, Variables},
-    workloads::collections::MAX_TXN_LENGTH,
-};
 use toml::de::DeValue;
 
-use super::values::{self, MAX_OPERATIONS};
-use crate::settings::{FaultChanges, Options, Profile};
+use crate::settings::{Form, Options, Profile, ROWS, Row, Scope, values};
 
-/// The largest value of `max-down`.
-const MAX_DOWN: NonZeroU32 = NonZeroU32::new(100).unwrap();
-
-/// A key that sets an option.
-pub(super) struct Key {
-    pub(super) name: &'static str,
-    pub(super) read: fn(&mut Options, &DeValue<'_>) -> Result<(), String>,
-    /// Returns the option's value in TOML, if it has one.
-    pub(super) write: fn(&Options) -> Option<String>,
+/// The options that are keys.
+pub(super) fn keys() -> impl Iterator<Item = &'static Row> {
+    ROWS.iter().filter(|row| row.scope >= Scope::Profile)
 }
 
-impl Key {
+impl Row {
+    /// Reads the value of its key into the options.
+    pub(super) fn read(&self, options: &mut Options, value: &DeValue<'_>) -> Result<(), String> {
+        let items = match (self.form, value.as_array()) {
+            (Form::Integer, _) => {
+                return (self.field.set)(options, &[integer(value)]).map_err(unquoted);
+            }
+            (Form::Switch | Form::Boolean, _) => {
+                let is_on = value
+                    .as_bool()
+                    .ok_or("expected true or false, without quotes")?;
+                vec![is_on.to_string()]
+            }
+            (Form::Command, _) => vec![command_line(value)?],
+            (Form::Repeated, None) => vec![text(value)?],
+            (Form::List, Some(items)) if items.iter().all(|item| item.get_ref().is_integer()) => {
+                items.iter().map(|item| integer(item.get_ref())).collect()
+            }
+            _ => texts(value)?,
+        };
+        (self.field.set)(options, &items)?;
+        // A profile declares what its program survives, where a flag demands faults.
+        options.survives = options.faults.take().or(options.survives.take());
+        Ok(())
+    }
+
     /// Its line in a profile with these options, if they have a value for it.
-    #[cfg(feature = "command-line")]
     pub(super) fn line(&self, options: &Options) -> Option<String> {
-        (self.write)(options).map(|value| format!("{} = {value}", self.name))
+        let items = self.value(options)?;
+        let text = items.join(",");
+        let value = match self.form {
+            Form::Switch | Form::Boolean | Form::Integer => text,
+            Form::Text | Form::Date | Form::Command => quoted(&text),
+            Form::List | Form::OpenList | Form::SignedList => list(text.split_terminator(',')),
+            Form::Repeated => format!(
+                "[{}]",
+                items.iter().map(quoted).collect::<Vec<_>>().join(", ")
+            ),
+        };
+        Some(format!("{} = {value}", self.key))
     }
 }
-
-/// The key `faults`. It is a list that replaces the default, or one of changes to the default.
-pub(super) const FAULTS: Key = Key {
-    name: "faults",
-    read: |options, value| {
-        let names = texts(value)?;
-        let changes = FaultChanges::parse(&names)?;
-        if changes == FaultChanges::default() {
-            options.survives = Some(values::faults(&names)?);
-        }
-        options.added_faults = changes.added;
-        options.declined_faults = changes.declined;
-        Ok(())
-    },
-    write: |options| {
-        let changes = options.fault_changes().names();
-        match &options.survives {
-            Some(WantedFaults::Named(faults)) => Some(list(values::fault_names(faults))),
-            Some(WantedFaults::All | WantedFaults::Usual) => Some(quoted(&"all")),
-            None if changes.is_empty() => None,
-            None => Some(list(changes.iter().map(String::as_str))),
-        }
-    },
-};
-
-macro_rules! keys {
-    ($($name:literal => $field:ident, $read:expr, $write:expr;)*) => {
-        &[FAULTS, $(Key {
-            name: $name,
-            read: |options, value| $read(value).map(|value| options.$field = Some(value)),
-            write: |options| options.$field.as_ref().map($write),
-        }),*]
-    };
-}
-
-/// All such keys.
-pub(super) const KEYS: &[Key] = keys! {
-    "nodes" => nodes, count(100), u32::to_string;
-    "node-names" => node_names, parsed, quoted;
-    "network" => network, parsed, quoted;
-    "localhost-ports" => localhost_ports, ports, |ports| format!("{:?}", ports.as_slice());
-    "only-env" => only_env, variables, |env| list(env.to_string().split_terminator(','));
-    "date" => date, parsed, |start| if start.is_now { quoted(&"now") } else { quoted(&start.date) };
-    "startup-timeout" => startup_timeout, duration, |time| quoted(&humantime::format_duration(*time));
-    "response-timeout-ms" => response_timeout_ms, count(600_000), u32::to_string;
-    "strict" => strict, boolean, bool::to_string;
-    "time" => time, parsed, quoted;
-    "period" => period, parsed, quoted;
-    "recovery" => recovery, parsed, quoted;
-    "needs-quorum" => agrees_first, boolean, bool::to_string;
-    "ops" => ops, count(MAX_OPERATIONS), u32::to_string;
-    "clients" => clients, count(1_000), u32::to_string;
-    "keys" => keys, count(10_000), u32::to_string;
-    "groups" => groups, count(1_000), u32::to_string;
-    "max-txn-length" => max_txn_length, count(MAX_TXN_LENGTH), u8::to_string;
-    "leave-out" => leave_out, parsed, |kinds| list(kinds.to_string().split(','));
-    "claim" => claim, parsed, quoted;
-    "replica-monotonic" => replica_monotonic, boolean, bool::to_string;
-    "upgrade-from" => upgrade_from, text, quoted;
-    "max-down" => max_down, count(MAX_DOWN), NonZeroU32::to_string;
-    "replace-disks" => replace_disks, boolean, bool::to_string;
-    "recovers" => recovers, boolean, bool::to_string;
-    "log-never" => log_never, patterns(LogRule::Never), |patterns| pattern_list(patterns);
-    "log-agree" => log_agree, patterns(LogRule::Agree), |patterns| pattern_list(patterns);
-    "log-sometimes" => log_sometimes, patterns(LogRule::Sometimes), |patterns| pattern_list(patterns);
-};
 
 /// Rewrites a message on options for a user who has declared one of them in a profile. It then names the file, and
 /// keys instead of the flags that were not given.
 pub(crate) fn in_own_words(message: &str, profile: &Profile) -> String {
-    let flags = Options {
-        survives: profile.overrides.faults.clone(),
-        ..profile.overrides.clone()
-    };
     let tables = || profile.by_dialect.values().chain([&profile.shared]);
     let mut is_of_file = false;
     let mut pieces = message.split("--");
@@ -112,10 +65,8 @@ pub(crate) fn in_own_words(message: &str, profile: &Profile) -> String {
     for piece in pieces {
         let end = piece.find(|letter: char| !letter.is_ascii_lowercase() && letter != '-');
         let (name, rest) = piece.split_at(end.unwrap_or(piece.len()));
-        let key = KEYS
-            .iter()
-            .find(|key| key.name == name && (key.write)(&flags).is_none());
-        is_of_file |= key.is_some_and(|key| tables().any(|table| (key.write)(table).is_some()));
+        let key = keys().find(|key| key.key == name && key.value(&profile.overrides).is_none());
+        is_of_file |= key.is_some_and(|key| tables().any(|table| key.value(table).is_some()));
         text.extend(if key.is_some() {
             ["`", name, "`", rest]
         } else {
@@ -128,27 +79,32 @@ pub(crate) fn in_own_words(message: &str, profile: &Profile) -> String {
     }
 }
 
-/// A reader of whole numbers from 1 to `max`.
-pub(super) fn count<T: TryFrom<u32> + PartialOrd + Display>(
-    max: T,
-) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
-    move |value| {
-        let number = value
-            .as_integer()
-            .and_then(|number| u32::from_str_radix(number.as_str(), number.radix()).ok());
-        let number = number
-            .filter(|number| *number > 0)
-            .and_then(|number| T::try_from(number).ok());
-        number
-            .filter(|number| *number <= max)
-            .ok_or_else(|| format!("expected an integer from 1 to {max}, without quotes"))
-    }
+/// A whole number in decimal digits; empty for any other value.
+fn integer(value: &DeValue<'_>) -> String {
+    let number = value
+        .as_integer()
+        .and_then(|number| i64::from_str_radix(number.as_str(), number.radix()).ok());
+    number.map_or_default(|number| number.to_string())
 }
 
-fn boolean(value: &DeValue<'_>) -> Result<bool, String> {
-    value
-        .as_bool()
-        .ok_or_else(|| "expected true or false, without quotes".to_owned())
+fn unquoted(error: String) -> String {
+    error + ", without quotes"
+}
+
+/// Reads a whole number from 1.
+pub(super) fn count(value: &DeValue<'_>) -> Result<u32, String> {
+    values::count(u32::MAX)(&integer(value)).map_err(unquoted)
+}
+
+/// Reads a command line, or an array of its words.
+pub(super) fn command_line(value: &DeValue<'_>) -> Result<String, String> {
+    let line = if value.is_array() {
+        shell_words::join(texts(value)?)
+    } else {
+        text(value)?
+    };
+    shell_words::split(&line).map_err(|error| error.to_string())?;
+    Ok(line)
 }
 
 /// Reads a string that is not blank.
@@ -170,48 +126,8 @@ pub(super) fn texts(value: &DeValue<'_>) -> Result<Vec<String>, String> {
     }
 }
 
-fn parsed<T: FromStr<Err: Display>>(value: &DeValue<'_>) -> Result<T, String> {
-    let joined = texts(value)?.join(",");
-    let given = if joined.is_empty() { "none" } else { &joined };
-    given.parse().map_err(|error: T::Err| error.to_string())
-}
-
 pub(super) fn duration(value: &DeValue<'_>) -> Result<std::time::Duration, String> {
     values::duration(&text(value)?)
-}
-
-fn ports(value: &DeValue<'_>) -> Result<LocalhostPorts, String> {
-    let Some(items) = value.as_array() else {
-        return parsed(value);
-    };
-    let ports: Result<Vec<u16>, _> = items
-        .iter()
-        .map(|item| count(u16::MAX)(item.get_ref()))
-        .collect();
-    LocalhostPorts::try_from(ports?).map_err(|error| error.to_string())
-}
-
-fn variables(value: &DeValue<'_>) -> Result<Variables, String> {
-    Ok(texts(value)?.try_into()?)
-}
-
-/// A reader of one pattern for logs, or of an array of them. A comma is part of a pattern.
-fn patterns(rule: LogRule) -> impl Fn(&DeValue<'_>) -> Result<Vec<LogPattern>, String> {
-    move |value| {
-        let read = |value: &DeValue<'_>| LogPattern::new(rule, &text(value)?);
-        match value.as_array() {
-            Some(items) => items.iter().map(|item| read(item.get_ref())).collect(),
-            None => Ok(vec![read(value)?]),
-        }
-    }
-}
-
-fn pattern_list(patterns: &[LogPattern]) -> String {
-    let texts: Vec<_> = patterns
-        .iter()
-        .map(|pattern| quoted(&pattern.text()))
-        .collect();
-    format!("[{}]", texts.join(", "))
 }
 
 /// A TOML string. Its escapes are those of JSON, and one more.
@@ -221,12 +137,61 @@ pub(super) fn quoted(value: &impl Display) -> String {
         .replace('\x7f', "\\u007f")
 }
 
-/// A TOML array of names, which is empty for `none`.
+/// A TOML array of names or numbers, which is empty for `none`.
 pub(crate) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<_> = names
         .into_iter()
         .filter(|name| *name != "none")
-        .map(|name| quoted(&name))
+        .map(|name| {
+            name.parse::<u16>()
+                .map_or_else(|_| quoted(&name), |number| number.to_string())
+        })
         .collect();
     format!("[{}]", names.join(", "))
+}
+
+#[cfg(test)]
+#[cfg(feature = "command-line")]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    fn lines_of(text: &str) -> Vec<String> {
+        let profiles = crate::profile::parse(text, Path::new(""), values::dialect).unwrap();
+        keys()
+            .filter_map(|row| row.line(&profiles[0].shared))
+            .collect()
+    }
+
+    #[test]
+    fn each_form_of_value_is_written_so_that_it_reads_back() {
+        for (typed, written) in [
+            ("nodes = 0x10", "nodes = 16"),
+            ("strict = false", "strict = false"),
+            ("period = '1500ms'", r#"period = "1s500ms""#),
+            ("date = 'now'", r#"date = "now""#),
+            (
+                "upgrade-from = ['./old', 'a b']",
+                r#"upgrade-from = "./old 'a b'""#,
+            ),
+            (
+                "localhost-ports = '5001, 5002'",
+                "localhost-ports = [5001, 5002]",
+            ),
+            ("localhost-ports = []", "localhost-ports = []"),
+            ("leave-out = 'none'", "leave-out = []"),
+            ("only-env = 'B,A=b c'", r#"only-env = ["A=b c", "B"]"#),
+            ("faults = []", "faults = []"),
+            ("faults = 'all'", r#"faults = ["all"]"#),
+            (
+                "faults = '+pause,crash'",
+                r#"faults = ["+crash", "+pause"]"#,
+            ),
+            ("log-never = 'a,b'", r#"log-never = ["a,b"]"#),
+        ] {
+            assert_eq!(lines_of(typed), [written]);
+            assert_eq!(lines_of(written), [written]);
+        }
+    }
 }

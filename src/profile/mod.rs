@@ -6,7 +6,6 @@ mod keys;
 mod reader;
 #[cfg(feature = "command-line")]
 mod template;
-pub(crate) mod values;
 
 pub(crate) use find::{find, is_own};
 pub(crate) use keys::{in_own_words, list};

@@ -10,7 +10,7 @@ use toml::{
 
 use super::{
     PLANS_FOLDER, VERSION,
-    keys::{KEYS, count, duration, text, texts},
+    keys::{command_line, count, duration, keys, text, texts},
 };
 use crate::settings::{NamedDialect, Options, Profile};
 
@@ -82,7 +82,7 @@ pub(crate) fn parse(
     })?;
     let file = file.get_ref();
     if let Some(version) = file.get_key_value("version") {
-        reader.value(version, |value| match count(u32::MAX)(value) {
+        reader.value(version, |value| match count(value) {
             Ok(number) if number <= VERSION => Ok(()),
             Ok(_) => Err(format!(
                 "this build reads version {VERSION}; use a newer sibcheck"
@@ -227,16 +227,7 @@ impl Reader<'_> {
             &[&PROGRAM_KEYS, other_keys].concat(),
         )?;
         if let Some(entry) = table.get_key_value("command") {
-            let line = self.value(entry, |value| {
-                let line = if value.is_array() {
-                    shell_words::join(texts(value)?)
-                } else {
-                    text(value)?
-                };
-                shell_words::split(&line)
-                    .map(|_| line)
-                    .map_err(|error| error.to_string())
-            })?;
+            let line = self.value(entry, command_line)?;
             profile.command = Some((line, self.folder.to_owned()));
         }
         if let Some(entry) = table.get_key_value("library") {
@@ -253,7 +244,7 @@ impl Reader<'_> {
             profile.call_timeout = Some(self.value(entry, duration)?);
         }
         if let Some(entry) = table.get_key_value("runs") {
-            profile.runs = Some(self.value(entry, count(u32::MAX))?.into());
+            profile.runs = Some(self.value(entry, count)?.into());
         }
         if let Some(entry) = table.get_key_value("env") {
             profile.env.extend(self.value(entry, variables)?);
@@ -303,8 +294,8 @@ impl Reader<'_> {
     ) -> Result<(), ProfileError> {
         for entry in entries(table) {
             let name = entry.0.get_ref().as_ref();
-            if let Some(key) = KEYS.iter().find(|key| key.name == name) {
-                self.value(entry, |value| (key.read)(options, value))?;
+            if let Some(key) = keys().find(|row| row.key == name) {
+                self.value(entry, |value| key.read(options, value))?;
             } else if !other_keys.contains(&name) {
                 let name: String = name.chars().take(60).collect();
                 let what = format!("unknown key {name:?}; {}", suggestion(&name, other_keys));
@@ -343,7 +334,7 @@ fn suggestion(unknown: &str, other_keys: &[&str]) -> String {
     let known: Vec<&str> = other_keys
         .iter()
         .copied()
-        .chain(KEYS.iter().map(|key| key.name))
+        .chain(keys().map(|row| row.key))
         .collect();
     let candidates = known.iter().map(|key| (*key, *key)).chain(SYNONYMS);
     let scored = candidates.map(|(name, key)| (strsim::jaro(&unknown.to_lowercase(), name), key));

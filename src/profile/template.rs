@@ -10,9 +10,9 @@ use sibcheck_simulator::plans::{Guarantee, Time};
 
 use super::{
     PLANS_FOLDER, VERSION,
-    keys::{FAULTS, KEYS, Key, list, quoted},
+    keys::{keys, list, quoted},
 };
-use crate::settings::{Options, PreparedProgram, Rule, TimeMode};
+use crate::settings::{FAULTS, Options, PreparedProgram, Row, Rule, TimeMode};
 
 /// The width of comments.
 const WIDTH: usize = 80;
@@ -59,7 +59,7 @@ impl Template<'_> {
         if self.has_declared_dialect {
             lines.push(self.dialects_line());
         }
-        let keys = KEYS.iter().filter(|key| key.name != FAULTS.name);
+        let keys = keys().filter(|key| key.name != FAULTS.name);
         lines.extend(keys.filter_map(|key| key.line(self.declared)));
         lines
     }
@@ -96,10 +96,10 @@ impl Template<'_> {
         let rules = one.settings.inferred.iter();
         for rule in rules.filter(|rule| is_addition(rule)) {
             if let Guarantee::Survives(fault) = rule.guarantee {
-                options.added_faults.push(fault);
+                options.changes.added.push(fault);
             }
         }
-        options.added_faults.order();
+        options.changes.added.order();
         options
     }
 
@@ -110,7 +110,7 @@ impl Template<'_> {
         if !self.has_declared_dialect {
             lines.push(self.dialects_line());
         }
-        for key in KEYS.iter().filter(|key| key.line(self.declared).is_none()) {
+        for key in keys().filter(|key| key.line(self.declared).is_none()) {
             lines.extend(self.lines_of(key, &observed));
         }
         if lines.is_empty() {
@@ -126,7 +126,7 @@ impl Template<'_> {
 
     /// The lines of a key, given the options of each dialect: one line if they agree. Otherwise the declared value, and a line
     /// for each dialect that differs from it.
-    fn lines_of(&self, key: &Key, options: &[Options]) -> Vec<String> {
+    fn lines_of(&self, key: &Row, options: &[Options]) -> Vec<String> {
         let own: Vec<_> = options.iter().map(|options| key.line(options)).collect();
         if own.windows(2).all(|pair| pair[0] == pair[1]) {
             return own.into_iter().take(1).flatten().collect();

@@ -312,9 +312,7 @@ fn condition(rule: &Rule, prepared: &PreparedProgram) -> Condition {
                         .declined
                         .extend(FaultName::RESTARTS.into_iter().filter(is_guess));
                 }
-                let all = changes
-                    .or(&prepared.details.declared.fault_changes())
-                    .names();
+                let all = changes.or(&prepared.details.declared.changes).names();
                 (
                     format!("faults = {}", list(all.iter().map(String::as_str))),
                     format!("--faults {}", changes.names().join(",")),

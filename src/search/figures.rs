@@ -16,7 +16,7 @@ use sibcheck_simulator::{
 
 use super::vocabulary::add_vocabulary;
 use crate::{
-    settings::{DialectDoubt, Fact, NamedDialect, PreparedProgram, Probes, Topic},
+    settings::{DialectDoubt, Fact, NamedDialect, PreparedProgram, Probes, ROWS, Scope, Topic},
     subjects::program::{SelectedProgram, has_fallen_back, omitted_faults},
 };
 
@@ -168,14 +168,12 @@ fn add_warnings(checked: &mut SubjectResult, prepared: &PreparedProgram, state: 
 /// The flags with which `replay` sets a program up as these runs did.
 fn scenario_flags(program: &SelectedProgram, prepared: &PreparedProgram) -> String {
     let given = &program.profile.overrides;
-    let flags = Flags::default()
-        .value("network", given.network)
-        .value("localhost-ports", given.localhost_ports.as_ref())
-        .value("time", given.time)
-        .value("max-down", given.max_down)
-        .value("date", given.date.map(|start| start.date))
-        .text("env", given.only_env.as_ref())
-        .log_patterns(given.log_patterns().filter(|pattern| pattern.can_fail()));
+    let flags = Flags::default().value("time", given.time);
+    // The report adds the old program where a scenario needs it.
+    let rows = ROWS
+        .iter()
+        .filter(|row| row.scope == Scope::Replay && row.name != "upgrade-from");
+    let flags = rows.fold(flags, |flags, row| row.add_flag(flags, given));
     format!(" --dialect {}{flags}", prepared.subject.dialect_name())
 }
 

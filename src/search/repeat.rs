@@ -2,11 +2,10 @@
 
 use sibcheck_base::fault_name::FaultName;
 use sibcheck_campaign::{Campaign, Planner as _, WantedFaults, schedule::Sizes};
-use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::Shard;
 use sibcheck_results::{Report, SubjectResult};
 use sibcheck_simulator::{
-    plans::{Date, Guarantee, Shape, Time},
+    plans::{Guarantee, Shape, Time},
     workloads::WorkloadName,
 };
 
@@ -227,9 +226,9 @@ fn with_capabilities(
     if prepared.subject.offered_actions().is_empty() && !internal.contains(&FaultName::Actions) {
         all.retain(|fault| *fault != FaultName::Actions);
     }
-    let mut added_faults = declared.added_faults.clone();
-    added_faults.retain(|fault| !fault.is_internal());
-    added_faults.extend(internal);
+    let mut changes = declared.changes.clone();
+    changes.added.retain(|fault| !fault.is_internal());
+    changes.added.extend(internal);
     let faults = match &declared.faults {
         Some(WantedFaults::All) => Some(WantedFaults::All),
         _ if !is_known || settings.guesses().into_iter().any(is_fault) => None,
@@ -246,8 +245,7 @@ fn with_capabilities(
         // Without a number of operations, the size varies.
         ops: size.map(|size| size.operations),
         faults,
-        added_faults,
-        declined_faults: declared.declined_faults.clone(),
+        changes,
         all_faults_at_once: declared.all_faults_at_once,
         ..of_program(prepared, &shape)
     };
@@ -265,25 +263,11 @@ fn of_program(prepared: &PreparedProgram, bounds: &Shape) -> Options {
     let settings = &prepared.settings;
     let declared = &prepared.details.declared;
     let mut options = Options {
-        node_names: Some(prepared.details.program.names.clone())
-            .filter(|names| *names != NodeNames::default()),
-        strict: declared.strict.filter(|is_strict| *is_strict),
-        localhost_ports: declared
-            .localhost_ports
-            .clone()
-            .filter(|ports| !ports.is_empty()),
-        date: declared.date.filter(|start| start.date != Date::default()),
-        only_env: declared.only_env.clone(),
         schedule: declared.schedule,
         upgrade_from: declared.upgrade_from.clone(),
-        max_down: declared.max_down,
-        network: declared.has_namespaces().then(|| declared.network()),
         replace_disks: settings.replaces_disks.then_some(true),
         recovers: declared.recovers,
-        log_never: declared.log_never.clone(),
-        log_agree: declared.log_agree.clone(),
-        log_sometimes: declared.log_sometimes.clone(),
-        ..Options::of_bounds(bounds)
+        ..Options::of_bounds(bounds).or(&declared.of_nodes(&prepared.details.program.names))
     };
     let shape = &settings.shape;
     if shape.workload() == WorkloadName::Siblings

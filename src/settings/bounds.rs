@@ -12,12 +12,7 @@ use sibcheck_stores::{Isolation, Store};
 
 use sibcheck_driver::driver::NodeNames;
 
-use super::{
-    ClaimOrLevel, SettingsError,
-    options::{Options, Period, TimeMode},
-    refuse,
-    validation::validate,
-};
+use super::{ClaimOrLevel, Options, Period, SettingsError, TimeMode, refuse, validation::validate};
 
 /// The number of groups of clients in a run of real servers, and the operations of each.
 const SERVER_GROUPS: u32 = 3;
@@ -103,7 +98,11 @@ pub(super) fn program_bounds(
     let needs_peers = matches!(
         options.listed_faults(),
         Some(WantedFaults::Named(faults)) if faults.iter().any(|fault| fault.needs_peers())
-    ) || options.added_faults.iter().any(|fault| fault.needs_peers());
+    ) || options
+        .changes
+        .added
+        .iter()
+        .any(|fault| fault.needs_peers());
     let is_cluster = options.has_namespaces()
         || !matches!(dialect.and_then(Dialect::model), None | Some(Model::Echo))
         || needs_peers
@@ -184,10 +183,10 @@ fn bounds(
         Some(WantedFaults::Named(faults)) => faults.clone(),
         _ => Shape::usual_faults(store, nodes),
     };
-    faults.extend(&options.added_faults);
+    faults.extend(&options.changes.added);
     faults.extend(options.upgrades());
     faults.retain(|fault| !fault.is_internal() && can_occur(*fault, options, &shape));
-    faults.retain(|fault| !options.declined_faults.contains(fault));
+    faults.retain(|fault| !options.changes.declined.contains(fault));
     // The plans must not depend on the order in which faults are named.
     faults.order();
     faults.dedup();

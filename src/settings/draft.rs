@@ -18,9 +18,9 @@ use sibcheck_simulator::{
 };
 
 use super::{
+    NamedDialect, Options, Period, TimeMode,
     bounds::can_recover,
     facts::{Fact, Facts, Topic},
-    options::{NamedDialect, Options, Period, TimeMode},
     resolved::Settings,
     validation::has_free_values,
 };
@@ -122,6 +122,9 @@ impl Draft {
         } else {
             shape.nodes
         };
+        // Upgrades need the probes of restarts.
+        let mut declared = self.declared.clone();
+        declared.changes.declined.push(FaultName::Upgrade);
         let variant = |operations| Self {
             shape: Shape {
                 nodes,
@@ -132,12 +135,7 @@ impl Draft {
                 left_out,
                 ..shape.clone()
             },
-            // Upgrades need the probes of restarts.
-            declared: Options {
-                declined_faults: [&self.declared.declined_faults[..], &[FaultName::Upgrade]]
-                    .concat(),
-                ..self.declared.clone()
-            },
+            declared: declared.clone(),
             ..self.clone()
         };
         let first_size = if self.has_free_size() {
@@ -171,6 +169,11 @@ impl Draft {
         subject
             .old_command_line
             .clone_from(&self.declared.upgrade_from);
+        subject.flags = self
+            .declared
+            .of_nodes(&self.program.names)
+            .flags()
+            .to_string();
         subject.machine = self.declared.machine();
         subject.configure(schedule, logging);
         subject.localhost_ports = self.declared.localhost_ports.clone().unwrap_or_default();

@@ -142,7 +142,7 @@ impl<'a> PlanScope<'a> {
         if self.is_refuted(|guess| guess.permits(fault)) {
             return (Failed, format!("{CONDITIONAL}; to demand it: {flags}"));
         }
-        let (state, why) = if self.options.declined_faults.contains(&fault) {
+        let (state, why) = if self.options.changes.declined.contains(&fault) {
             (NotRequested, "it was declined".to_owned())
         } else if let Some(reason) = self.why_no_restart(fault) {
             reason

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
 
-use super::options::Options;
+use super::Options;
 
 /// A capability of a program, which one or more options describe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -14,22 +14,25 @@ mod facts;
 mod options;
 mod probes;
 mod resolved;
+mod row;
 mod rules;
 mod scenario;
 mod servers;
+mod table;
 mod validation;
+pub(crate) mod values;
 
 pub(crate) use bounds::store_bounds;
 pub(crate) use draft::{DialectDoubt, PreparedProgram};
 pub(crate) use exclusions::PlanScope;
 pub(crate) use facts::{Fact, Topic};
-pub(crate) use options::{
-    FaultChanges, NamedDialect, Options, Period, Profile, StartDate, TimeMode,
-};
+pub(crate) use options::{FaultChanges, NamedDialect, Period, Profile, StartDate, TimeMode};
 pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;
+pub(crate) use row::{Form, Row, Scope};
 pub(crate) use rules::Rule;
 pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
+pub(crate) use table::{FAULTS, HEADINGS, Options, ROWS};
 pub(crate) use validation::has_free_values;
 
 use sibcheck_campaign::Breach;

@@ -1,20 +1,17 @@
 //! What a user can declare about a store or program, by flags, in `sibcheck.toml` or in a Rust test.
 
-use std::{collections::BTreeMap, num::NonZeroU32, path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::{NodeNames, Program};
 use sibcheck_simulator::{
-    plans::{
-        Conditions, DataKinds, Date, LocalhostPorts, LogPattern, Machine, NetworkKind, Pacing,
-        Shape, Time, Variables,
-    },
+    plans::{Date, Flags, LogPattern, Machine, NetworkKind, Shape, Time},
     simulation::{FaultName, Nanos},
     workloads::{Dialect, collections::TransactionOptions},
 };
 
-use super::ClaimOrLevel;
+use super::{Options, ROWS, Scope};
 
 /// The value of `time`; `None` for `auto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,90 +79,55 @@ impl FaultChanges {
     }
 }
 
-/// The options that shape plans. Each has the meaning of the flag of its name; `None` leaves it to a probe or a default.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Options {
-    pub(crate) nodes: Option<u32>,
-    pub(crate) node_names: Option<NodeNames>,
-    pub(crate) network: Option<NetworkKind>,
-    pub(crate) localhost_ports: Option<LocalhostPorts>,
-    pub(crate) date: Option<StartDate>,
-    /// The flag `--env`.
-    pub(crate) only_env: Option<Variables>,
-    pub(crate) time: Option<TimeMode>,
-    pub(crate) period: Option<Period>,
-    pub(crate) recovery: Option<Period>,
-    pub(crate) agrees_first: Option<bool>,
-    pub(crate) ops: Option<u32>,
-    pub(crate) clients: Option<u32>,
-    pub(crate) keys: Option<u32>,
-    pub(crate) groups: Option<u32>,
-    pub(crate) leave_out: Option<DataKinds>,
-    pub(crate) max_txn_length: Option<u8>,
-    pub(crate) claim: Option<ClaimOrLevel>,
-    pub(crate) replica_monotonic: Option<bool>,
-    /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
-    pub(crate) survives: Option<WantedFaults>,
-    pub(crate) replace_disks: Option<bool>,
-    pub(crate) recovers: Option<bool>,
-    pub(crate) upgrade_from: Option<String>,
-    pub(crate) max_down: Option<NonZeroU32>,
-    pub(crate) strict: Option<bool>,
-    pub(crate) log_never: Option<Vec<LogPattern>>,
-    pub(crate) log_agree: Option<Vec<LogPattern>>,
-    pub(crate) log_sometimes: Option<Vec<LogPattern>>,
-    pub(crate) response_timeout_ms: Option<u32>,
-    pub(crate) startup_timeout: Option<Duration>,
-    // The rest describes a check rather than a program, so a profile does not have it.
-    pub(crate) faults: Option<WantedFaults>,
-    /// The faults that are injected besides those that would be chosen.
-    pub(crate) added_faults: Vec<FaultName>,
-    /// The faults that are not injected although they would be chosen.
-    pub(crate) declined_faults: Vec<FaultName>,
-    pub(crate) conditions: Conditions,
-    pub(crate) schedule: Pacing,
-    pub(crate) bursts: bool,
-    pub(crate) all_faults_at_once: bool,
-}
-
 impl Options {
     /// These options, with what they leave open taken from `base`.
     pub(crate) fn or(&self, base: &Self) -> Self {
-        let changes = self.fault_changes().or(&base.fault_changes());
-        macro_rules! merged {
-            ($($field:ident)*) => {
-                Self {
-                    $($field: self.$field.clone().or_else(|| base.$field.clone()),)*
-                    added_faults: changes.added,
-                    declined_faults: changes.declined,
-                    ..self.clone()
-                }
-            };
+        let mut options = self.clone();
+        for row in ROWS.iter().filter(|row| row.scope >= Scope::Profile) {
+            (row.field.inherit)(&mut options, base);
         }
-        merged!(
-            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out date only_env max_down upgrade_from
-            max_txn_length claim faults replica_monotonic survives replace_disks recovers strict response_timeout_ms startup_timeout localhost_ports
-            log_never log_agree log_sometimes
-        )
+        options
     }
 
-    /// The faults that they add or decline.
-    pub(crate) fn fault_changes(&self) -> FaultChanges {
-        FaultChanges {
-            added: self.added_faults.clone(),
-            declined: self.declined_faults.clone(),
+    /// Their flags.
+    pub(crate) fn flags(&self) -> Flags {
+        ROWS.iter()
+            .fold(Flags::default(), |flags, row| row.add_flag(flags, self))
+    }
+
+    /// Those that set up nodes with these names, pace their clients and watch their logs. Defaults are left out.
+    pub(crate) fn of_nodes(&self, names: &NodeNames) -> Self {
+        Self {
+            node_names: (*names != NodeNames::default()).then(|| names.clone()),
+            strict: self.strict.filter(|is_strict| *is_strict),
+            localhost_ports: self
+                .localhost_ports
+                .clone()
+                .filter(|ports| !ports.is_empty()),
+            date: self.date.filter(|start| start.date != Date::default()),
+            only_env: self.only_env.clone(),
+            schedule: self.schedule,
+            max_down: self.max_down,
+            network: self.has_namespaces().then(|| self.network()),
+            log_never: self.log_never.clone(),
+            log_agree: self.log_agree.clone(),
+            log_sometimes: self.log_sometimes.clone(),
+            ..Self::default()
         }
     }
 
     /// The fault `upgrade`, if they name an old program and do not decline it.
     pub(super) fn upgrades(&self) -> Option<FaultName> {
         let fault = FaultName::Upgrade;
-        (self.upgrade_from.is_some() && !self.declined_faults.contains(&fault)).then_some(fault)
+        (self.upgrade_from.is_some() && !self.changes.declined.contains(&fault)).then_some(fault)
     }
 
     /// Whether they decline a fault that replaces a disk.
     pub(super) fn declines_disk_losses(&self) -> bool {
-        self.declined_faults.iter().any(|fault| fault.loses_disks())
+        self.changes
+            .declined
+            .iter()
+            .any(|fault| fault.loses_disks())
     }
 
     pub(crate) fn network(&self) -> NetworkKind {
@@ -210,7 +172,7 @@ impl Options {
     pub(crate) fn named_faults(&self) -> &[FaultName] {
         match &self.faults {
             Some(WantedFaults::Named(faults)) => faults,
-            _ => &self.added_faults,
+            _ => &self.changes.added,
         }
     }
 
@@ -225,10 +187,10 @@ impl Options {
             .listed_faults()
             .map_or_else(Vec::new, |listed| listed.of(&FaultName::ALL));
         let is_named =
-            |fault: &FaultName| listed.contains(fault) || self.added_faults.contains(fault);
+            |fault: &FaultName| listed.contains(fault) || self.changes.added.contains(fault);
         let internal = FaultName::ALL
             .into_iter()
-            .filter(|fault| fault.is_internal() && !self.declined_faults.contains(fault));
+            .filter(|fault| fault.is_internal() && !self.changes.declined.contains(fault));
         internal.filter(is_named).collect()
     }
 
@@ -236,7 +198,7 @@ impl Options {
     pub(crate) fn wanted_internal_faults(&self) -> Vec<FaultName> {
         let mut faults = self.named_internal_faults();
         let is_left_out = matches!(self.faults, Some(WantedFaults::Named(_)))
-            || self.declined_faults.contains(&FaultName::Actions)
+            || self.changes.declined.contains(&FaultName::Actions)
             || self.schedule.steady_for.is_some();
         if !is_left_out && !faults.contains(&FaultName::Actions) {
             faults.push(FaultName::Actions);
@@ -363,8 +325,7 @@ impl Profile {
             if !flags.named_faults().contains(&FaultName::Upgrade) {
                 file.upgrade_from = None;
             }
-            file.added_faults.clear();
-            file.declined_faults.clear();
+            file.changes = FaultChanges::default();
         }
         let mut options = flags.or(&file);
         if options.time().is_none()

@@ -26,12 +26,11 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    ClaimOrLevel, SettingsError,
+    ClaimOrLevel, NamedDialect, Options, Profile, SettingsError,
     bounds::program_bounds,
     draft::{DialectDoubt, Draft, PreparedProgram},
     experiments::run_experiments,
     facts::{Fact, Facts, Topic},
-    options::{NamedDialect, Options, Profile},
     resolved::Settings,
     validation::validate_names,
 };

@@ -68,7 +68,7 @@ impl Settings {
                 Guarantee::Survives(fault) => faults.push(fault),
             }
         }
-        faults.extend(&options.added_faults);
+        faults.extend(&options.changes.added);
         faults.extend(options.upgrades());
         faults.extend(options.wanted_internal_faults());
         faults.order();

@@ -21,8 +21,8 @@ use sibcheck_simulator::{
 };
 
 use super::{
+    Options,
     bounds::{can_occur, can_recover},
-    options::Options,
 };
 
 /// A reason to demand a guarantee that was not declared.
@@ -183,7 +183,7 @@ impl RuleInput<'_> {
         let mut is_promised = false;
         for restart in &RESTART_RULES {
             let guarantee = restart.guessed.guarantee;
-            let added = &self.options.added_faults;
+            let added = &self.options.changes.added;
             is_promised |= added.iter().any(|fault| guarantee.permits(*fault));
             // Restarts distort a measurement of costs, unless these include the failovers of a leader anyway.
             let is_wanted = level >= restart.guessed.level
@@ -210,8 +210,8 @@ impl RuleInput<'_> {
         match guarantee {
             Survives(fault) => {
                 has_open_faults
-                    && !options.added_faults.contains(&fault)
-                    && !options.declined_faults.contains(&fault)
+                    && !options.changes.added.contains(&fault)
+                    && !options.changes.declined.contains(&fault)
                     && can_occur(fault, options, shape)
                     && (is_virtual || fault.in_virtual_time().is_none())
             }

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use super::{ClaimOrLevel, SettingsError, options::Options, refuse};
+use super::{ClaimOrLevel, Options, SettingsError, refuse};
 
 /// Whether unusual keys and values are sent in a dialect.
 pub(crate) fn has_free_values(dialect: &Dialect) -> bool {

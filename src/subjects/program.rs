@@ -243,7 +243,7 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
         let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
         let faults = match &mut options.survives {
             Some(WantedFaults::Named(faults)) => faults,
-            _ => &mut options.added_faults,
+            _ => &mut options.changes.added,
         };
         if faults.iter().any(needs_virtual) && falls_back_to_real_time(&profile.overrides, observer)
         {
@@ -257,7 +257,7 @@ fn for_this_machine(profile: &Profile, observer: &dyn Observer) -> Profile {
 pub(crate) fn omitted_faults(declared: &Options, used: &Options) -> Vec<Shortfall> {
     let faults_of = |options: &Options| match &options.survives {
         Some(listed) => listed.of(&FaultName::ALL),
-        None => options.added_faults.clone(),
+        None => options.changes.added.clone(),
     };
     let used = faults_of(used);
     let mut omitted = faults_of(declared);

@@ -92,7 +92,7 @@ impl Replayer {
         }
         plan.setup.checks_recovery &= options.recovers != Some(false);
         plan.faults
-            .retain(|fault| !options.declined_faults.contains(&fault.what.name()));
+            .retain(|fault| !options.changes.declined.contains(&fault.what.name()));
         if let Some(Ok(level)) = options.claim.map(ClaimOrLevel::level) {
             plan.declare_isolation(level);
         }
@@ -109,7 +109,7 @@ impl Replayer {
                     .survives
                     .iter()
                     .any(|faults| !faults.of(&[*fault]).is_empty());
-                !is_listed && !options.added_faults.contains(fault)
+                !is_listed && !options.changes.added.contains(fault)
             }
         });
         let mut program = self.program.clone();

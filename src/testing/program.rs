@@ -75,8 +75,8 @@ impl Check {
         if let Some(faults) = &self.faults {
             options.faults = Some(WantedFaults::Named(self.adjusted(faults)));
         } else {
-            options.added_faults.clone_from(&self.added_faults);
-            options.declined_faults.clone_from(&self.declined_faults);
+            options.changes.added.clone_from(&self.added_faults);
+            options.changes.declined.clone_from(&self.declined_faults);
         }
         Ok(options)
     }

@@ -162,7 +162,7 @@ fn a_node_is_down_until_it_has_responded_to_init() {
     let replay = format!("sibcheck replay {server} all/program-*/plan.json");
     folder.run(&replay).expect(1, &[]);
     folder.run(&format!("{replay} --max-down 1")).expect(0, &[]);
-    check(format!("{node} --max-down 0")).expect(2, &["1..=100"]);
+    check(format!("{node} --max-down 0")).expect(2, &["from 1 to 100"]);
 }
 
 #[test]

@@ -124,7 +124,7 @@ fn options_of_transactions_are_refused_elsewhere() {
         ("check --store txn:serializable --nodes 3", "has one node"),
         (
             "check --store txn:serializable --max-txn-length 17",
-            "1..=16",
+            "from 1 to 16",
         ),
         ("node --store txn:serializable", "is not served"),
     ] {

@@ -3,11 +3,6 @@
 use clap::{ArgGroup, Args, ValueHint};
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_simulator::{
-    plans::Conditions,
-    simulation::{Distribution, Nanos},
-    workloads::Topology,
-};
 use sibcheck_stores::Store;
 
 use crate::cli::{
@@ -15,14 +10,13 @@ use crate::cli::{
     format::GivenFormat,
     library::LibraryFlags,
     lists,
-    profile_flags::ProfileFlags,
+    option_flags::SearchFlags,
     runs::{Budget, fresh_seed},
     selection::Selection,
 };
 use crate::{
     job::{Job, RESULTS_FOLDER, Selector},
-    profile::values::{self, MAX_OPERATIONS},
-    settings::Options,
+    settings::{NamedDialect, Options, values::MAX_OPERATIONS},
 };
 
 /// Test a program, a library or a built-in store under faults
@@ -37,10 +31,6 @@ Examples:
   sibcheck check --store versioned --nodes 1         one node: claim linearizable
   sibcheck check --bin 'python3 node.py' --nodes 3
   sibcheck check --store faulty:last-writer-wins     a planted bug")]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each is a flag of the command line"
-)]
 pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["bin", "profile", "program_name"], value_hint = ValueHint::Other, help = format!(
         "A built-in store; may be repeated: {} [default: without a program or library, versioned and dotted, and also dynamo and raft if they support the other options]", lists::stores(|_| true)
@@ -53,66 +43,18 @@ pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     pub(in crate::cli) library: LibraryFlags,
 
+    #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
+    dialect: Option<NamedDialect>,
+
     #[command(flatten)]
-    declared: ProfileFlags,
+    declared: SearchFlags,
 
     #[command(flatten)]
     pub(in crate::cli) budget: Budget,
 
-    /// The neighbours in the topology message: grid, line, total, tree2, tree3 or tree4
-    #[arg(long, group = "program", default_value_t)]
-    topology: Topology,
-
-    /// The latency between nodes, as in 100ms [default: random for each run]
-    #[arg(long, value_name = "TIME", value_parser = values::period)]
-    latency: Option<Nanos>,
-
-    /// The distribution around --latency: constant, uniform (from 0 to twice as much) or exponential
-    #[arg(long, value_name = "NAME", requires = "latency", default_value_t)]
-    latency_dist: Distribution,
-
-    /// Requests per second of all clients together [default: random for each run]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
-    rate: Option<u32>,
-
     /// The simulated length of each run, as in 20s; with --rate it gives the number of operations
     #[arg(long, value_name = "TIME", requires = "rate", conflicts_with = "ops")]
     for_time: Option<humantime::Duration>,
-
-    /// Make half of the requests reads, so that costs can be compared; --rate, and --limits on messages or latency, turn this on
-    #[arg(long, group = "program")]
-    balanced: bool,
-
-    /// Schedule runs as Maelstrom does, with --ops spread over this time: clients stay at their nodes, partitions
-    /// come and go, and final reads follow after 10s. In its dialects, messages have to follow its protocol
-    #[arg(long, group = "program", value_name = "TIME", value_parser = values::span, conflicts_with_all = ["rate", "groups", "bursts"])]
-    steady_for: Option<Nanos>,
-
-    /// The mean length of a partition, and of the time between two partitions [default: 10s]
-    #[arg(long, value_name = "TIME", value_parser = values::span, requires = "steady_for")]
-    fault_interval: Option<Nanos>,
-
-    /// After how many writes a key is replaced by a new one [default: 16]
-    #[arg(long, value_name = "N", requires = "steady_for", value_parser = clap::value_parser!(u32).range(1..))]
-    writes_per_key: Option<u32>,
-
-    /// Make every fourth value a string of this many bytes [default: values are short, a few have 5000]
-    #[arg(long, value_name = "BYTES", group = "program", value_parser = clap::value_parser!(u32).range(1..=900_000))]
-    big_values: Option<u32>,
-
-    /// Send some writes with the context of another key, as a buggy client does. The program must reject such a
-    /// write, or let it supersede nothing
-    #[arg(long, group = "program")]
-    mix_contexts: bool,
-
-    /// Deliver the messages of every two milliseconds together, so that a program's handlers overlap. In virtual time, also
-    /// preempt its threads. This adds a last fault level, or applies to every run with --all-faults-at-once
-    #[arg(long, group = "program")]
-    bursts: bool,
-
-    /// Inject all faults in every run of a program, instead of adding them level by level
-    #[arg(long, group = "program")]
-    all_faults_at_once: bool,
 
     /// Show all statistics, every violation, and proofs in full
     #[arg(long)]
@@ -125,34 +67,17 @@ pub(in crate::cli) struct Arguments {
 impl Arguments {
     /// The options that the flags give.
     fn options(&self) -> Result<Options, Failure> {
-        let mut options = Options {
-            conditions: Conditions {
-                topology: self.topology,
-                latency: self.latency,
-                distribution: self.latency_dist,
-                rate: self.rate,
-                big_values: self.big_values,
-                mixes_contexts: self.mix_contexts,
-            },
-            bursts: self.bursts,
-            all_faults_at_once: self.all_faults_at_once,
-            ..self.declared.options()?
-        };
+        let mut options = self.declared.options()?;
         // Shards may name them in any order.
         if let Some(WantedFaults::Named(faults)) = &mut options.faults {
             faults.order();
             faults.dedup();
         }
-        let schedule = &mut options.schedule;
-        schedule.balanced = self.balanced
-            || self
-                .budget
-                .limits
-                .is_some_and(|limits| limits.has_cost_limits());
-        schedule.steady_for = self.steady_for;
-        schedule.fault_interval = self.fault_interval;
-        schedule.writes_per_key = self.writes_per_key;
-        if let (Some(span), Some(rate)) = (self.for_time, self.rate) {
+        options.schedule.balanced |= self
+            .budget
+            .limits
+            .is_some_and(|limits| limits.has_cost_limits());
+        if let (Some(span), Some(rate)) = (self.for_time, options.conditions.rate) {
             let operations = span.as_millis() * u128::from(rate) / 1_000;
             let Ok(operations @ 1..=MAX_OPERATIONS) = u32::try_from(operations) else {
                 return Err(Failure::usage(format!(
@@ -174,7 +99,7 @@ impl Arguments {
                 library: self.library.library.clone(),
                 ..self.selection.selector()
             },
-            dialect: self.declared.dialect.clone(),
+            dialect: self.dialect.clone(),
             options: self.options()?,
             seed: budget.seed.unwrap_or_else(fresh_seed),
             runs: budget.runs.clone(),
@@ -300,17 +225,6 @@ mod tests {
         for line in ["--rate 1 --for-time 10ms", "--rate 1000000 --for-time 1h"] {
             let message = operations(line).unwrap_err().message;
             assert!(message.contains("--for-time"), "{message}");
-        }
-    }
-
-    #[test]
-    fn the_flags_of_several_stores_parse_to_the_shape_of_each() {
-        let stores = [Store::DOTTED, "dynamo".parse().unwrap()];
-        let shapes = |line: &str| stores.map(|store| shape(&parse(line), store).unwrap());
-        for line in ["", "--nodes 3 --ops 200", "--keys 3 --claim eventual"] {
-            let requested = shapes(line);
-            let flags = Shape::flags_of_all(&requested);
-            assert_eq!(shapes(&flags), requested, "{line:?} became {flags:?}");
         }
     }
 }

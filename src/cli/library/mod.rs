@@ -8,7 +8,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Command, Id};
 
-use crate::profile::values;
+use crate::settings::values;
 
 /// The arguments of all commands that apply to libraries.
 const APPLICABLE: &str = "library call_timeout seed runs duration shard jobs shrink_for results first verbose format \

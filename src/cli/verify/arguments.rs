@@ -88,7 +88,7 @@ pub(in crate::cli) struct Arguments {
     pub(super) explain: bool,
 
     /// The time limit for each call of your own model [default: 2s]
-    #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::profile::values::duration)]
+    #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::settings::values::duration)]
     pub(super) call_timeout: Option<Duration>,
 
     /// Also require that no node's reads go backwards

@@ -1,6 +1,6 @@
 //! The parts of the commands that repeat a check.
 
-use sibcheck_simulator::plans::{Date, Flags, Shape};
+use sibcheck_simulator::plans::Shape;
 
 use super::ProgramUnderTest;
 
@@ -23,23 +23,10 @@ impl ProgramUnderTest {
 
     /// The flags that select the run with this seed and within these bounds, each after a space.
     pub(super) fn flags_of_run(&self, seed: u64, shape: &Shape) -> String {
-        let (bounds, nodes) = (shape.flags(), self.flags());
-        format!(" --seed {seed} --runs 1 --all-faults-at-once{bounds}{nodes}")
-    }
-
-    /// The flags for node names, strictness, the machine, the logs and the schedule, each after a space.
-    pub fn flags(&self) -> String {
-        let (ports, date) = (&self.localhost_ports, self.machine.date);
-        let flags = Flags::default()
-            .switch("strict", self.program.strict)
-            .value_if("localhost-ports", !ports.is_empty(), ports)
-            .value_if("date", date != Date::default(), date)
-            .text("env", self.machine.env.as_ref())
-            .log_patterns(&self.log_checks.patterns);
+        let bounds = shape.flags();
         format!(
-            "{}{flags}{}",
-            self.program.names.flag(),
-            self.schedule.flags()
+            " --seed {seed} --runs 1 --all-faults-at-once{bounds}{}",
+            self.flags
         )
     }
 }

@@ -75,6 +75,8 @@ pub struct ProgramUnderTest {
     command_line: String,
     /// The same for the program from which it is upgraded, if any.
     pub old_command_line: Option<String>,
+    /// The flags that set its nodes up, each after a space.
+    pub flags: String,
     /// Its dialect as the user gave it.
     dialect_name: String,
     /// The number of the next run.
@@ -121,6 +123,7 @@ impl ProgramUnderTest {
             program,
             command_line,
             old_command_line: None,
+            flags: String::new(),
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
             is_replay: false,

@@ -8,7 +8,7 @@ use std::{
 /// Flags, which are printed each after a space. Those without a value are left out.
 #[derive(Debug, Default)]
 #[must_use]
-pub struct Flags(pub(super) Vec<String>);
+pub struct Flags(Vec<String>);
 
 impl Flags {
     /// Adds a value that a shell leaves as it is.
@@ -33,17 +33,6 @@ impl Flags {
                 .push(format!(" --{name}{separator}{}", shell_words::quote(&text)));
         }
         self
-    }
-
-    /// Adds a flag for each pattern.
-    #[cfg(feature = "programs")]
-    pub fn log_patterns<'a>(
-        self,
-        patterns: impl IntoIterator<Item = &'a super::LogPattern>,
-    ) -> Self {
-        patterns.into_iter().fold(self, |flags, pattern| {
-            flags.text(pattern.rule().name(), Some(pattern.text()))
-        })
     }
 
     /// Adds a time.

@@ -6,7 +6,7 @@
 use std::num::NonZeroU32;
 
 use super::{
-    Flags, NetworkKind, Plan, Shape, Time, durability, faults,
+    NetworkKind, Plan, Shape, Time, durability, faults,
     generate::{self, LOCAL},
     many_siblings, rotation, servers, upgrades, virtual_servers,
 };
@@ -147,22 +147,6 @@ impl Pacing {
             }
             _ => self.steady_for,
         }
-    }
-
-    /// The flags of `sibcheck check` for this schedule, each after a space.
-    pub fn flags(&self) -> String {
-        Flags::default()
-            .switch("balanced", self.balanced)
-            .time("steady-for", self.steady_for)
-            .time("fault-interval", self.fault_interval)
-            .value("writes-per-key", self.writes_per_key)
-            .value("max-down", self.max_down)
-            .value_if(
-                "network",
-                self.network == NetworkKind::Namespaces,
-                self.network,
-            )
-            .to_string()
     }
 
     /// Keeps this many keys in use, the first ones most, and replaces each after some writes.

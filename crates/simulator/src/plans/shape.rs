@@ -222,24 +222,6 @@ impl Shape {
         FaultName::ALL.into_iter().filter(possible).collect()
     }
 
-    /// The flags of `sibcheck check` for these bounds, without `--store`, each after a space. Defaults are
-    /// left out.
-    pub fn flags(&self) -> String {
-        Self::flags_of_all(std::slice::from_ref(self))
-    }
-
-    /// The flags of `sibcheck check` for several stores with these bounds. A flag is left out if it gives the
-    /// default of every store.
-    pub fn flags_of_all(shapes: &[Self]) -> String {
-        let mut flags: Vec<String> = Vec::new();
-        for flag in shapes.iter().flat_map(|shape| shape.each_flag().0) {
-            if !flags.contains(&flag) {
-                flags.push(flag);
-            }
-        }
-        flags.concat()
-    }
-
     /// The bounds that its store or dialect gets on as many nodes, if no flag is given.
     #[must_use]
     pub fn defaults(&self) -> Self {
@@ -250,7 +232,8 @@ impl Shape {
         usual
     }
 
-    fn each_flag(&self) -> Flags {
+    /// The flags of `sibcheck check` for these bounds, without `--store`, each after a space. Defaults are left out.
+    pub fn flags(&self) -> String {
         let (usual, conditions) = (self.defaults(), self.conditions);
         // The size, the nodes, the values and the time of a program would otherwise be probed again.
         let is_program = self.program.is_some() && self.store.is_none();
@@ -311,6 +294,7 @@ impl Shape {
             .switch("bursts", self.bursts)
             .switch("mix-contexts", conditions.mixes_contexts)
             .switch("replica-monotonic", self.replica_monotonic)
+            .to_string()
     }
 }
 

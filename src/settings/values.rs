@@ -6,12 +6,12 @@ use sibcheck_base::{files, outside::Outside, sorting::Order, time::nanos};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::PERIODS;
 use sibcheck_simulator::{
-    plans::Time,
+    plans::{LocalhostPorts, LogPattern, LogRule, Time, Variables},
     simulation::{FaultName, Nanos},
     workloads::Dialect,
 };
 
-use crate::settings::{FaultChanges, NamedDialect, Period, StartDate, TimeMode};
+use super::{FaultChanges, NamedDialect, Period, StartDate, TimeMode};
 
 /// The most operations in a run.
 pub(crate) const MAX_OPERATIONS: u32 = 100_000;
@@ -32,6 +32,16 @@ impl fmt::Display for TimeMode {
 )]
 pub(crate) static NOW: LazyLock<String> =
     LazyLock::new(|| humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string());
+
+impl fmt::Display for StartDate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_now {
+            f.write_str("now")
+        } else {
+            self.date.fmt(f)
+        }
+    }
+}
 
 impl FromStr for StartDate {
     type Err = String;
@@ -60,7 +70,7 @@ impl FromStr for TimeMode {
 impl fmt::Display for Period {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            Some(Nanos(period)) => humantime::format_duration(Duration::from_nanos(period)).fmt(f),
+            Some(period) => f.write_str(&time(&period)),
             None => f.write_str("none"),
         }
     }
@@ -75,6 +85,64 @@ impl FromStr for Period {
             .transpose()
             .map(Self)
     }
+}
+
+/// The items of a value as a flag has them.
+pub(crate) fn joined(items: &[String]) -> String {
+    if items.is_empty() {
+        "none".to_owned()
+    } else {
+        items.join(",")
+    }
+}
+
+/// Parses a value by its type.
+pub(crate) fn parsed<T: FromStr<Err: fmt::Display>>(given: &str) -> Result<T, String> {
+    given.parse().map_err(|error: T::Err| error.to_string())
+}
+
+/// A parser of whole numbers from 1 to `max`.
+pub(crate) fn count<T: TryFrom<u32> + PartialOrd + fmt::Display>(
+    max: T,
+) -> impl Fn(&str) -> Result<T, String> {
+    move |given| {
+        let number = given.parse::<u32>().ok().filter(|number| *number > 0);
+        let number = number.and_then(|number| T::try_from(number).ok());
+        number
+            .filter(|number| *number <= max)
+            .ok_or_else(|| format!("expected an integer from 1 to {max}"))
+    }
+}
+
+/// Parses ports, of which a profile may have none.
+pub(crate) fn ports(items: &[String]) -> Result<LocalhostPorts, String> {
+    if items.is_empty() {
+        Ok(LocalhostPorts::default())
+    } else {
+        parsed(&items.join(","))
+    }
+}
+
+/// Parses the variables of `--env`, which may be empty.
+pub(crate) fn variables(items: &[String]) -> Result<Variables, String> {
+    let mut items = items.to_vec();
+    items.retain(|item| !item.is_empty());
+    Ok(items.try_into()?)
+}
+
+/// Parses the patterns of a rule for logs.
+pub(crate) fn patterns(rule: LogRule, items: &[String]) -> Result<Vec<LogPattern>, String> {
+    items
+        .iter()
+        .map(|text| LogPattern::new(rule, text))
+        .collect()
+}
+
+/// A time as one word.
+pub(crate) fn time<T: Copy + Into<Duration>>(time: &T) -> String {
+    humantime::format_duration((*time).into())
+        .to_string()
+        .replace(' ', "")
 }
 
 /// Parses the time between two actions of nodes.
