@@ -5,7 +5,7 @@ use sibcheck_checkers::raw_json::Raw;
 
 use super::{columns::Column, fields::Fields};
 
-/// The most bytes that are kept of an event's value: enough for a partition of five nodes with long names.
+/// The most characters that are kept of an event's value: enough for a partition of five nodes with long names.
 const MAX_VALUE_CHARS: usize = 1_000;
 
 /// What the nemesis began or did.
