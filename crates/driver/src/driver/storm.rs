@@ -9,7 +9,8 @@
 //!   messages in a second is used instead, with a much higher limit.
 //!
 //! Heavy traffic alone proves nothing, since a wasteful program may still be right. So when a limit is exceeded the
-//! clients stop, and only traffic that exceeds it again is a storm.
+//! clients stop, and only traffic that exceeds it again is a storm. The exchanges that their requests have begun may
+//! still finish.
 
 use sibcheck_simulator::simulation::Nanos;
 
@@ -35,6 +36,8 @@ pub(super) struct StormDetector {
     requests: u64,
     /// The number of messages that timers have sent.
     from_timers: u64,
+    /// The number of messages that nodes have sent while they handled requests.
+    from_requests: u64,
     /// For each node, the hop of the message that it is handling: 0 for a request, `None` for a timer.
     current_hop: Vec<Option<u32>>,
     relayed: u64,
@@ -81,6 +84,7 @@ impl StormDetector {
     pub(super) fn on_send(&mut self, node: u32) -> u32 {
         let cause = self.current_hop[node as usize];
         self.from_timers += u64::from(cause.is_none());
+        self.from_requests += u64::from(cause == Some(0));
         cause.unwrap_or(0).saturating_add(1)
     }
 
@@ -93,8 +97,13 @@ impl StormDetector {
         self.relayed += u64::from(hop >= RELAYED_FROM);
         self.in_window += 1;
         let for_requests = PER_REQUEST_AND_PAIR * self.pairs * self.requests;
+        let begun = if self.clients_stopped.is_some() {
+            u64::from(RELAYED_FROM) * self.from_requests
+        } else {
+            0
+        };
         if self.relayed <= BASE_RELAYED + for_requests + self.pairs * self.from_timers
-            && self.in_window <= BASE_RATE + for_requests
+            && self.in_window <= BASE_RATE + for_requests + begun
         {
             return false;
         }
@@ -105,5 +114,31 @@ impl StormDetector {
     /// The time after which clients must make no more requests, if traffic was that heavy.
     pub(super) const fn clients_stopped(&self) -> Option<Nanos> {
         self.clients_stopped
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether 100,000 messages of one node, which `cause` makes it send at once, and their responses are called a storm.
+    fn is_storm(cause: fn(&mut StormDetector, u32)) -> bool {
+        let mut detector = StormDetector::new(2);
+        cause(&mut detector, 0);
+        let hops: Vec<_> = (0..100_000).map(|_| detector.on_send(0)).collect();
+        let mut is_storm = false;
+        for hop in hops {
+            is_storm |= detector.on_delivery(1, Some(hop));
+            let response = detector.on_send(1);
+            is_storm |= detector.on_delivery(0, Some(response));
+        }
+        assert!(detector.clients_stopped().is_some());
+        is_storm
+    }
+
+    #[test]
+    fn what_requests_have_sent_before_the_clients_stop_is_no_storm() {
+        assert!(!is_storm(StormDetector::on_request));
+        assert!(is_storm(StormDetector::on_timer));
     }
 }
