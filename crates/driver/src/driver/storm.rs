@@ -38,6 +38,8 @@ pub(super) struct StormDetector {
     from_timers: u64,
     /// The number of messages that nodes have sent while they handled requests.
     from_requests: u64,
+    /// The number of messages that have passed as part of their exchanges, since the clients stopped.
+    excused: u64,
     /// For each node, the hop of the message that it is handling: 0 for a request, `None` for a timer.
     current_hop: Vec<Option<u32>>,
     relayed: u64,
@@ -95,15 +97,15 @@ impl StormDetector {
             return false;
         };
         self.relayed += u64::from(hop >= RELAYED_FROM);
-        self.in_window += 1;
-        let for_requests = PER_REQUEST_AND_PAIR * self.pairs * self.requests;
-        let begun = if self.clients_stopped.is_some() {
-            u64::from(RELAYED_FROM) * self.from_requests
+        let begun = u64::from(RELAYED_FROM) * self.from_requests;
+        if self.clients_stopped.is_some() && self.excused < begun {
+            self.excused += 1;
         } else {
-            0
-        };
+            self.in_window += 1;
+        }
+        let for_requests = PER_REQUEST_AND_PAIR * self.pairs * self.requests;
         if self.relayed <= BASE_RELAYED + for_requests + self.pairs * self.from_timers
-            && self.in_window <= BASE_RATE + for_requests + begun
+            && self.in_window <= BASE_RATE + for_requests
         {
             return false;
         }
@@ -140,5 +142,21 @@ mod tests {
     fn what_requests_have_sent_before_the_clients_stop_is_no_storm() {
         assert!(!is_storm(StormDetector::on_request));
         assert!(is_storm(StormDetector::on_timer));
+    }
+
+    #[test]
+    fn requests_excuse_later_traffic_only_once() {
+        let mut detector = StormDetector::new(2);
+        detector.on_request(0);
+        for _ in 0..10_000 {
+            detector.on_send(0);
+        }
+        detector.stop_clients();
+        let storms = [1, 2].map(|second| {
+            detector.set_time(WINDOW.times(second));
+            detector.on_timer(0);
+            (0..40_000).any(|_| detector.on_delivery(1, Some(1)))
+        });
+        assert_eq!(storms, [false, true]);
     }
 }
