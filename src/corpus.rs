@@ -12,20 +12,18 @@ use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, ErrorKind},
     panic::{self, AssertUnwindSafe},
-    path::{Path, PathBuf},
+    path::Path,
     sync::Arc,
     time::Duration,
 };
 
 use serde_json::Value as Json;
-use sibcheck_base::{files, outside, sorting::Order};
-use sibcheck_campaign::{
-    Assumptions, Breach, ObservedRun, Purpose, RunError, Subject,
-    kept::{UNTESTED_PATTERN, not_tested},
-    logs::{PatternCount, anomaly_of},
+use sibcheck_base::{
+    files::{self, FileKind},
+    outside,
+    sorting::Order,
 };
 use sibcheck_checkers::{Anomaly, AnyCheckedHistory, Invariant, Outcome};
-use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
@@ -33,15 +31,11 @@ use sibcheck_node::{Server, serve};
 use sibcheck_results::{
     SCENARIO_FILE,
     cases::{CaseFile, CaseKind, CaseVerdict},
+    exit::Failure,
 };
-use sibcheck_simulator::{
-    nodes::StoreUnderTest,
-    plans::{InvariantName, Plan, PlanError},
-    protocol::ConformanceCase,
-    scenario,
-};
+use sibcheck_simulator::{protocol::ConformanceCase, scenario};
 
-use crate::{fuzzing::TARGETS, history_file::HistoryFile};
+use crate::{fuzzing::TARGETS, history_file::HistoryFile, text_file::read_text};
 
 /// The file in which `check` saves the verdict, beside a plan and its history.
 pub const VERDICT_FILE: &str = "verdict.json";
@@ -84,56 +78,21 @@ const NOT_CASES: [&str; 13] = [
     PROGRAMS_FILE,
 ];
 
-/// A file of the corpus.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SavedCase {
-    /// Where it is.
-    pub path: PathBuf,
-    /// What it is.
-    pub kind: CaseKind,
+/// The error for a file whose content is wrong.
+fn malformed(path: &Path, what: impl fmt::Display) -> Failure {
+    Failure::usage(format!("{}: {what}", outside::path(path)))
 }
 
-impl From<SavedCase> for CaseFile {
-    fn from(SavedCase { path, kind }: SavedCase) -> Self {
-        Self { path, kind }
+/// The error for a file or folder that cannot be read.
+fn unreadable(path: &Path, error: &io::Error) -> Failure {
+    if matches!(
+        error.kind(),
+        ErrorKind::InvalidData | ErrorKind::FileTooLarge
+    ) {
+        return malformed(path, error);
     }
-}
-
-/// Why a file cannot be checked.
-#[derive(Debug, thiserror::Error)]
-pub enum CorpusError {
-    /// The file or folder cannot be read.
-    #[error("failed to read {}: {error}", outside::path(path))]
-    Io {
-        /// The file or folder.
-        path: PathBuf,
-        /// Why.
-        error: io::Error,
-    },
-    /// The program under test failed on the plan.
-    #[error("{}: {failure}", outside::path(path))]
-    Node {
-        /// The plan.
-        path: PathBuf,
-        /// How it failed.
-        failure: Breach,
-    },
-    /// The plan could not be run.
-    #[error("{}: {error}", outside::path(path))]
-    Run {
-        /// The plan.
-        path: PathBuf,
-        /// Why.
-        error: RunError,
-    },
-    /// The content of the file does not match its kind.
-    #[error("{}: {what}", outside::path(path))]
-    Malformed {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it, with the place inside the file.
-        what: String,
-    },
+    let message = format!("failed to read {}: {error}", outside::path(path));
+    Failure::reading(error, message)
 }
 
 /// The cases at `path`, which is one file or a folder, in the order of their names.
@@ -141,21 +100,19 @@ pub enum CorpusError {
 /// # Errors
 ///
 /// When something cannot be read, or the kind of a file is unknown.
-pub fn find(path: &Path) -> Result<Vec<SavedCase>, CorpusError> {
-    let io_error = |error| CorpusError::Io {
-        path: path.to_owned(),
-        error,
-    };
+pub fn find(path: &Path) -> Result<Vec<CaseFile>, Failure> {
+    let io_error = |error| unreadable(path, &error);
     if !fs::metadata(path).map_err(io_error)?.is_dir() {
         let kind = kind(path).or_else(|| is_history(path).then_some(CaseKind::History));
-        let kind = kind.ok_or_else(|| CorpusError::Malformed {
-            path: path.to_owned(),
-            what: "unknown file type: plans end in .json, scenarios in .scenario, histories in .jsonl, \
-                   conformance cases in .txt, and inputs of a fuzz target are in fuzz/TARGET/ or \
-                   fuzz/artifacts/TARGET/"
-                .to_owned(),
+        let kind = kind.ok_or_else(|| {
+            malformed(
+                path,
+                "unknown file type: plans end in .json, scenarios in .scenario, histories in .jsonl, \
+                 conformance cases in .txt, and inputs of a fuzz target are in fuzz/TARGET/ or \
+                 fuzz/artifacts/TARGET/",
+            )
         })?;
-        return Ok(vec![SavedCase {
+        return Ok(vec![CaseFile {
             path: path.to_owned(),
             kind,
         }]);
@@ -220,266 +177,98 @@ fn kind(path: &Path) -> Option<CaseKind> {
     }
 }
 
-/// How a plan is run, and then its run.
-pub(crate) struct PlanRunner<'a> {
-    /// Returns the program for a plan, if there is one, and may adapt the plan to it.
-    pub(crate) program: &'a dyn Fn(&mut Plan) -> Option<Program>,
-    pub(crate) purpose: Purpose,
-    pub(crate) run: Option<(Plan, ObservedRun)>,
-    /// What the patterns for logs have matched in that run.
-    pub(crate) log_counts: Vec<PatternCount>,
+/// Checks a file that needs no subject: a history, a conformance case or a fuzz input. Returns `None` for a plan or a scenario.
+///
+/// # Errors
+///
+/// When the file cannot be read or does not match its kind.
+pub fn check(CaseFile { path, kind }: &CaseFile) -> Result<Option<CaseVerdict>, Failure> {
+    let text = |kind| read_text(path, kind).map_err(|error| unreadable(path, &error));
+    match kind {
+        CaseKind::Plan => {
+            let text = text(FileKind::Plan)?;
+            if Script::read(&text).is_ok() {
+                return Err(malformed(
+                    path,
+                    "it is a script for a library; add --library FILE",
+                ));
+            }
+            let is_history = !text.contains("\"sibcheck_plan\"") && is_history(path);
+            is_history.then(|| check_history(path)).transpose()
+        }
+        CaseKind::Scenario => Ok(None),
+        CaseKind::History => check_history(path).map(Some),
+        CaseKind::Conformance => check_conformance_case(path, &text(FileKind::Case)?).map(Some),
+        CaseKind::Fuzz(target) => {
+            let bytes = File::open(path)
+                .and_then(|file| files::read_whole(file, FileKind::FuzzInput))
+                .map_err(|error| unreadable(path, &error))?;
+            Ok(Some(check_fuzz_input(target, &bytes)))
+        }
+    }
 }
 
-impl SavedCase {
-    /// Checks the file; a plan that was made for a program is run on `program`.
-    ///
-    /// # Errors
-    ///
-    /// When the file cannot be read or does not match its kind, or when a program is needed and is missing or
-    /// fails.
-    pub fn check(&self, program: Option<&Program>) -> Result<CaseVerdict, CorpusError> {
-        let program = &|_: &mut _| program.cloned();
-        self.check_with(&mut PlanRunner {
-            program,
-            purpose: Purpose::Search,
-            run: None,
-            log_counts: Vec::new(),
-        })
+/// Checks a history against its own claim.
+///
+/// # Errors
+///
+/// As [`check`].
+pub fn check_history(path: &Path) -> Result<CaseVerdict, Failure> {
+    let file = HistoryFile::new(path).map_err(|error| unreadable(path, &error))?;
+    let options = verify::Options {
+        allows_any_claim: true,
+        ..verify::Options::default()
+    };
+    let verification = verify::verify(&file, &options).map_err(|error| match error {
+        verify::Error::Io(error) => unreadable(path, &error),
+        other => malformed(path, other),
+    })?;
+    if let Some(error) = verification.source.and_then(|source| source.error) {
+        return Err(malformed(path, error));
     }
+    let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {
+        unreachable!("one claim was checked");
+    };
+    let checked: Arc<dyn AnyCheckedHistory> = checked.into();
+    let expect = checked.metadata().header.expect.as_ref();
+    let expected = expect.map(|expect| (expect.outcome, expect.invariants.as_slice()));
+    Ok(compare(expected, &checked))
+}
 
-    /// Like [`SavedCase::check`], with a program that depends on the plan.
-    pub(crate) fn check_with(
-        &self,
-        runner: &mut PlanRunner<'_>,
-    ) -> Result<CaseVerdict, CorpusError> {
-        match self.kind {
-            CaseKind::Plan => {
-                let text = self.text(files::FileKind::Plan)?;
-                if Script::read(&text).is_ok() {
-                    return Err(self.malformed(&"it is a script for a library; add --library FILE"));
-                }
-                if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
-                    return self.check_history();
-                }
-                let plan = Plan::read(&text).map_err(|error| self.malformed(&error))?;
-                self.check_plan(plan, runner)
-            }
-            CaseKind::Scenario => {
-                Err(self.malformed(&"a scenario needs a subject: run it with sibcheck replay"))
-            }
-            CaseKind::History => self.check_history(),
-            CaseKind::Conformance => {
-                self.check_conformance_case(&self.text(files::FileKind::Case)?)
-            }
-            CaseKind::Fuzz(target) => {
-                let bytes = File::open(&self.path)
-                    .and_then(|file| files::read_whole(file, files::FileKind::FuzzInput));
-                let bytes = bytes.map_err(|error| self.unreadable(error))?;
-                Ok(check_fuzz_input(target, &bytes))
-            }
-        }
-    }
+/// Runs a conformance case against the store that it names, through the text protocol of a served node.
+fn check_conformance_case(path: &Path, text: &str) -> Result<CaseVerdict, Failure> {
+    let case = ConformanceCase::parse(text).map_err(|error| malformed(path, error))?;
+    let Some(store) = case.store else {
+        let found = "is a case; for a program: sibcheck conform --bin COMMAND FILE";
+        return Ok(CaseVerdict {
+            as_expected: true,
+            ..expecting("is a case", Outcome::Unknown, found)
+        });
+    };
+    let mut input = case.input.join("\n");
+    input.push('\n');
+    let mut output = Vec::new();
+    let mut log = Vec::new();
+    let server = Server::of_store(store, Duration::from_secs(1));
+    serve(server, io::Cursor::new(input), &mut output, &mut log)
+        .map_err(|error| malformed(path, error))?;
+    let lines: Vec<Json> = output
+        .split(|byte| *byte == b'\n')
+        .filter_map(|line| serde_json::from_slice(line).ok())
+        .collect();
+    let difference = case.difference(&lines);
+    Ok(if difference.is_none() {
+        expecting("conforms", Outcome::Valid, "conforms")
+    } else {
+        expecting("conforms", Outcome::Violated, &difference.to_string())
+    })
+}
 
-    fn unreadable(&self, error: io::Error) -> CorpusError {
-        if matches!(
-            error.kind(),
-            ErrorKind::InvalidData | ErrorKind::FileTooLarge
-        ) {
-            return self.malformed(&error);
-        }
-        CorpusError::Io {
-            path: self.path.clone(),
-            error,
-        }
-    }
-
-    fn malformed(&self, what: &dyn fmt::Display) -> CorpusError {
-        CorpusError::Malformed {
-            path: self.path.clone(),
-            what: what.to_string(),
-        }
-    }
-
-    fn text(&self, kind: files::FileKind) -> Result<String, CorpusError> {
-        crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
-    }
-
-    /// Checks the plan of the file.
-    pub(crate) fn check_plan(
-        &self,
-        mut plan: Plan,
-        runner: &mut PlanRunner<'_>,
-    ) -> Result<CaseVerdict, CorpusError> {
-        let observed = self.run(&mut plan, runner)?;
-        runner.run = Some((plan.clone(), observed.clone()));
-        let is_violation = observed.is_violation();
-        let checked = Arc::clone(&observed.run.history);
-        let trace = observed.trace.clone();
-        if observed.is_finding()
-            && plan.expect.is_none()
-            && let Some(guarantee) = plan.setup.assumes.first()
-        {
-            let mut found = format!("fails only under {guarantee}, which no profile declares");
-            if let Some(breach) = &observed.breach {
-                found = format!("{found}: {}", breach.label());
-            }
-            return Ok(CaseVerdict {
-                found,
-                outcome: Outcome::Unknown,
-                as_expected: false,
-                trace,
-                ..compare(None, &checked)
-            });
-        }
-        // A violation counts for more than a later failure of the node.
-        if let Some(failure) = observed.breakdown().cloned() {
-            return Err(CorpusError::Node {
-                path: self.path.clone(),
-                failure,
-            });
-        }
-        if !is_violation && let Some(shortfall) = observed.run.record.shortfalls.first() {
-            return Ok(plain_result(Outcome::Unknown, not_tested(shortfall)));
-        }
-        let result = match &plan.expect {
-            Some(expect) if observed.log_violation().is_none() => {
-                let invariants: Vec<_> = expect.invariants.iter().map(|name| name.0).collect();
-                compare(Some((expect.verdict, &invariants)), &checked)
-            }
-            _ => result_of_run(&observed),
-        };
-        let result = CaseVerdict { trace, ..result };
-        let expects_valid = plan
-            .expect
-            .as_ref()
-            .is_none_or(|expect| expect.verdict == Outcome::Valid);
-        if !is_violation && let Some(pattern) = &plan.setup.violated_pattern {
-            return Ok(if observed.run.has_retested(&plan) {
-                plain_result(
-                    Outcome::Valid,
-                    format!("no violation; {pattern} was tested"),
-                )
-            } else {
-                plain_result(Outcome::Unknown, UNTESTED_PATTERN.to_owned())
-            });
-        }
-        Ok(match plan.violated {
-            Some(InvariantName(violated)) if expects_valid && observed.run.has_tested(violated) => {
-                CaseVerdict {
-                    found: format!("no violation; {violated} was tested"),
-                    outcome: Outcome::Valid,
-                    as_expected: true,
-                    ..result
-                }
-            }
-            Some(InvariantName(violated))
-                if result.outcome == Outcome::Valid && !observed.run.has_exercised(violated) =>
-            {
-                CaseVerdict {
-                    found: format!("{}, but this run could not check {violated}", result.found),
-                    ..result
-                }
-            }
-            _ => result,
-        })
-    }
-
-    /// Runs a plan. What violated something comes with its trace.
-    fn run(
-        &self,
-        plan: &mut Plan,
-        runner: &mut PlanRunner<'_>,
-    ) -> Result<ObservedRun, CorpusError> {
-        if plan.setup.test.is_some() {
-            return Err(self.malformed(
-                &"this plan was made for the nodes of a Rust test: run it with Check::replay",
-            ));
-        }
-        let in_process = plan.store.is_some_and(|store| store.dialect().is_some());
-        let observed = if !in_process && let Some(dialect) = plan.program.clone() {
-            let program = (runner.program)(plan).ok_or_else(|| {
-                self.malformed(&format_args!(
-                    "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or add the plan's folder to the --programs file"
-                ))
-            })?;
-            let subject = ProgramUnderTest::for_replay(program, plan)
-                .map_err(|error| self.malformed(&error))?;
-            let subject = subject.annotated();
-            let observed = Assumptions::replay(&subject, plan, runner.purpose);
-            runner.log_counts = subject.log_checks.counts();
-            observed
-        } else {
-            let store = plan
-                .store
-                .ok_or_else(|| self.malformed(&PlanError::Subject))?;
-            StoreUnderTest::for_replay(store, plan).run(plan, runner.purpose)
-        };
-        observed.map_err(|error| CorpusError::Run {
-            path: self.path.clone(),
-            error,
-        })
-    }
-
-    fn check_history(&self) -> Result<CaseVerdict, CorpusError> {
-        let file = HistoryFile::new(&self.path).map_err(|error| self.unreadable(error))?;
-        let options = verify::Options {
-            allows_any_claim: true,
-            ..verify::Options::default()
-        };
-        let verification = verify::verify(&file, &options).map_err(|error| match error {
-            verify::Error::Io(error) => self.unreadable(error),
-            other => self.malformed(&other),
-        })?;
-        if let Some(error) = verification.source.and_then(|source| source.error) {
-            return Err(self.malformed(&error));
-        }
-        let verify::HistoryVerdicts::OneClaim(checked) = verification.found else {
-            unreachable!("one claim was checked");
-        };
-        let checked: Arc<dyn AnyCheckedHistory> = checked.into();
-        let expect = checked.metadata().header.expect.as_ref();
-        let expected = expect.map(|expect| (expect.outcome, expect.invariants.as_slice()));
-        Ok(compare(expected, &checked))
-    }
-
-    /// Runs a conformance case against the store that it names, through the text protocol of a served node.
-    fn check_conformance_case(&self, text: &str) -> Result<CaseVerdict, CorpusError> {
-        let case = ConformanceCase::parse(text).map_err(|error| self.malformed(&error))?;
-        let Some(store) = case.store else {
-            return Ok(CaseVerdict {
-                expected: Some("is a case".to_owned()),
-                found: "is a case; for a program: sibcheck conform --bin COMMAND FILE".to_owned(),
-                outcome: Outcome::Unknown,
-                as_expected: true,
-                evidence: None,
-                trace: Vec::new(),
-            });
-        };
-        let mut input = case.input.join("\n");
-        input.push('\n');
-        let mut output = Vec::new();
-        let mut log = Vec::new();
-        let server = Server::of_store(store, Duration::from_secs(1));
-        serve(server, io::Cursor::new(input), &mut output, &mut log)
-            .map_err(|error| self.malformed(&error))?;
-        let lines: Vec<Json> = output
-            .split(|byte| *byte == b'\n')
-            .filter_map(|line| serde_json::from_slice(line).ok())
-            .collect();
-        let difference = case.difference(&lines);
-        let (found, outcome) = if difference.is_none() {
-            ("conforms".to_owned(), Outcome::Valid)
-        } else {
-            (difference.to_string(), Outcome::Violated)
-        };
-        Ok(CaseVerdict {
-            expected: Some("conforms".to_owned()),
-            found,
-            outcome,
-            as_expected: outcome == Outcome::Valid,
-            evidence: None,
-            trace: Vec::new(),
-        })
+/// The result of a case without evidence, whose kind says what is expected.
+pub(crate) fn expecting(expected: &str, outcome: Outcome, found: &str) -> CaseVerdict {
+    CaseVerdict {
+        expected: Some(expected.to_owned()),
+        ..plain_result(outcome, found.to_owned())
     }
 }
 
@@ -492,17 +281,6 @@ pub(crate) fn plain_result(outcome: Outcome, found: String) -> CaseVerdict {
         as_expected: outcome == Outcome::Valid,
         evidence: None,
         trace: Vec::new(),
-    }
-}
-
-/// The result of a run that has to be valid.
-pub(crate) fn result_of_run(observed: &ObservedRun) -> CaseVerdict {
-    match observed.log_violation() {
-        Some(violation) if !observed.run.violates(None) => plain_result(
-            Outcome::Violated,
-            format!("violated: {}", anomaly_of(&violation.pattern)),
-        ),
-        _ => compare(None, &observed.run.history),
     }
 }
 
@@ -545,17 +323,10 @@ fn check_fuzz_input(target: &str, bytes: &[u8]) -> CaseVerdict {
     let run = TARGETS.iter().find(|(name, _)| *name == target);
     let held =
         run.is_some_and(|(_, run)| panic::catch_unwind(AssertUnwindSafe(|| run(bytes))).is_ok());
-    CaseVerdict {
-        expected: Some("passes".to_owned()),
-        found: if held { "passes" } else { "panics" }.to_owned(),
-        outcome: if held {
-            Outcome::Valid
-        } else {
-            Outcome::Violated
-        },
-        as_expected: held,
-        evidence: None,
-        trace: Vec::new(),
+    if held {
+        expecting("passes", Outcome::Valid, "passes")
+    } else {
+        expecting("passes", Outcome::Violated, "panics")
     }
 }
 

@@ -31,7 +31,7 @@ use crate::{
     job::RESULTS_FOLDER,
     observer::Observer,
     profile::PLANS_FOLDER,
-    replay::{reliability::measure, script::ScriptRunner},
+    replay::{script::ScriptRunner, subject::measure},
     results::FIRST_SEEN,
     settings::Options,
     subjects::{

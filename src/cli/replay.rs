@@ -34,8 +34,7 @@ use crate::{
     observer::Observer,
     profile::PLANS_FOLDER,
     replay::{
-        CaseSource, ReplayCase, Worker, evidence::RunRecorder, scenario::ScenarioSubject,
-        to_failure,
+        CaseSource, Checked, ReplayCase, Worker, evidence::RunRecorder, scenario::ScenarioSubject,
     },
     settings::{
         ClaimOrLevel, FaultChanges, NamedDialect, Options, Profile, TimeMode, store_bounds,
@@ -335,9 +334,7 @@ fn find_cases<'s>(
             Ok(found) => cases.extend(found.into_iter().map(|saved| ReplayCase { saved, source })),
             // The first shard reports it for all.
             Err(_) if arguments.shard.number() > 1 => {}
-            Err(error) => replayed
-                .unreadable
-                .push((source.path.clone(), to_failure(error))),
+            Err(error) => replayed.unreadable.push((source.path.clone(), error)),
         }
     }
     cases.retain(|case| !(case.source.is_kept && KeptCase::is_original(&case.saved.path)));
@@ -432,15 +429,9 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
             .unreadable
             .push((first.clone(), Failure { exit, message }));
     }
-    for worker in &mut workers {
-        replayed.runs.append(&mut worker.runs);
+    for worker in workers {
+        worker.finish(&mut replayed);
     }
-    replayed.has_random_addresses =
-        workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();
-    replayed.has_passed_in_real_time = workers.iter().any(|worker| worker.has_passed_in_real_time);
-    replayed.has_passed_under_other_rules = workers
-        .iter()
-        .any(|worker| worker.has_passed_under_other_rules);
     replayed.has_fallen_back = has_fallen_back();
     let is_empty = replayed.cases.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.
@@ -477,7 +468,9 @@ fn check_all(
         if interrupt.is_raised() {
             return None;
         }
-        let (verdict, finding) = worker.check(case);
+        let Checked {
+            verdict, finding, ..
+        } = worker.check(case);
         let is_violation = verdict
             .as_ref()
             .is_ok_and(|result| result.outcome == Outcome::Violated && !result.as_expected);
@@ -496,7 +489,7 @@ fn check_all(
                 replayed
                     .scripts
                     .extend(finding.map(|finding| (saved.path.clone(), finding)));
-                replayed.cases.push((saved.into(), verdict));
+                replayed.cases.push((saved, verdict));
             }
             Some((Err(failure), _)) => replayed.unreadable.push((saved.path, failure)),
             None => unfinished.push(saved.path),

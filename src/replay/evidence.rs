@@ -8,14 +8,14 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::{outside, registry::lock, traceback};
-use sibcheck_campaign::ObservedRun;
+use sibcheck_campaign::{ObservedRun, kept::KeptRun};
 use sibcheck_checkers::{AnyCheckedHistory, history::OpId};
 use sibcheck_reports::timeline;
-use sibcheck_results::{ReplayedRun, cases::CaseKind};
+use sibcheck_results::ReplayedRun;
 use sibcheck_simulator::plans::Plan;
 
 use crate::{
-    corpus::SavedCase,
+    corpus::check_history,
     results::{HISTORY_FILE, files_of_run, write_folder},
     subjects::kept::PLAN_FILE,
 };
@@ -55,7 +55,7 @@ impl RunRecorder<'_> {
     pub(crate) fn record(
         self,
         path: &Path,
-        (plan, observed): &(Plan, ObservedRun),
+        KeptRun { plan, observed, .. }: &KeptRun,
         as_expected: bool,
     ) -> ReplayedRun {
         let mut run = ReplayedRun::default();
@@ -82,14 +82,12 @@ impl RunRecorder<'_> {
                 )),
             }
         }
-        if !observed.is_finding() && path.ends_with(PLAN_FILE) {
-            let saved = SavedCase {
-                path: path.with_file_name(HISTORY_FILE),
-                kind: CaseKind::History,
-            };
-            if let Some(saved) = saved.check(None).ok().and_then(|saved| saved.evidence) {
-                run.notes.push(first_difference(&*saved, checked));
-            }
+        if !observed.is_finding()
+            && path.ends_with(PLAN_FILE)
+            && let Ok(saved) = check_history(&path.with_file_name(HISTORY_FILE))
+            && let Some(saved) = saved.evidence
+        {
+            run.notes.push(first_difference(&*saved, checked));
         }
         run
     }

@@ -3,17 +3,11 @@
 use std::path::Path;
 
 use sibcheck_base::outside;
-use sibcheck_campaign::ObservedRun;
-use sibcheck_checkers::Outcome;
-use sibcheck_results::{cases::CaseVerdict, exit::Failure};
-use sibcheck_simulator::{
-    plans::{Plan, Shape},
-    scenario::Scenario,
-    simulation::FaultKind,
-};
+use sibcheck_campaign::kept::KeptRun;
+use sibcheck_results::exit::Failure;
+use sibcheck_simulator::{plans::Shape, scenario::Scenario, simulation::FaultKind};
 
 use crate::{
-    corpus::plain_result,
     observer::Observer,
     subjects::{replayer::Replayer, scenario::read_in_process},
 };
@@ -46,17 +40,11 @@ impl ScenarioSubject {
     }
 }
 
-/// The verdict on the run of a scenario, which is not valid if one of its faults has not happened. `lines` has the line of each.
-pub(super) fn unless_unused(
-    verdict: CaseVerdict,
-    run: Option<&(Plan, ObservedRun)>,
-    lines: &[usize],
-) -> CaseVerdict {
-    let unused = run.and_then(|(plan, observed)| Some((plan, observed.run.unused_fault(plan)?)));
-    let Some((plan, position)) = unused.filter(|_| verdict.outcome == Outcome::Valid) else {
-        return verdict;
-    };
-    let why = match &plan.faults[position] {
+/// Which fault of a scenario has not happened in its run, and why. `lines` has the line of each.
+pub(super) fn unused_fault(run: &KeptRun, lines: &[usize]) -> Option<String> {
+    let position = run.observed.run.unused_fault(&run.plan)?;
+    let line = lines.get(position)?;
+    let why = match &run.plan.faults[position] {
         fault if matches!(fault.what, FaultKind::Message(_)) => {
             "no such message was sent between nodes; check its type, or add a step that waits for it"
         }
@@ -68,8 +56,5 @@ pub(super) fn unless_unused(
         }
         _ => "more nodes would have been down than --max-down allows, or the node was not running",
     };
-    plain_result(
-        Outcome::Unknown,
-        format!("not tested: line {} had no effect: {why}", lines[position]),
-    )
+    Some(format!("not tested: line {line} had no effect: {why}"))
 }

@@ -5,11 +5,9 @@ use std::path::{Path, PathBuf};
 use sibcheck_base::{outside, stopwatch::Stopwatch};
 use sibcheck_checkers::Outcome;
 use sibcheck_libraries::{Host, Machine, Replay, Script, ScriptFinding, replay};
-use sibcheck_results::{
-    cases::CaseVerdict,
-    exit::{Exit, Failure},
-};
+use sibcheck_results::exit::{Exit, Failure};
 
+use super::Checked;
 use crate::{
     corpus::{SCRIPT_FILE, plain_result},
     finding::FindingHandler,
@@ -58,32 +56,27 @@ impl ScriptRunner {
         })
     }
 
-    /// The verdict on a saved script, and its finding if it has failed.
-    pub(crate) fn check(
-        &mut self,
-        path: &Path,
-    ) -> (Result<CaseVerdict, Failure>, Option<ScriptFinding>) {
-        let (outcome, found, finding) = match read_script(path)
-            .and_then(|script| self.replay(&script))
-        {
-            Err(failure) => return (Err(failure), None),
-            Ok(Replay::Passed) => (Outcome::Valid, "valid".to_owned(), None),
-            Ok(Replay::Inconclusive(why)) => (Outcome::Unknown, format!("stale: {why}"), None),
-            Ok(Replay::Failed(finding)) if finding.is_violation() => {
-                (Outcome::Violated, finding.headline(), Some(*finding))
-            }
-            Ok(Replay::Failed(finding)) => {
-                let message = format!("{}: {}\n{finding}", outside::path(path), finding.headline());
-                return (
-                    Err(Failure {
-                        exit: Exit::Node,
-                        message,
-                    }),
-                    Some(*finding),
-                );
-            }
+    /// Checks a saved script.
+    pub(super) fn check(&mut self, path: &Path) -> Result<Checked, Failure> {
+        let plain = |outcome, found| Ok(Checked::new(Ok(plain_result(outcome, found))));
+        let finding = match self.replay(&read_script(path)?)? {
+            Replay::Passed => return plain(Outcome::Valid, "valid".to_owned()),
+            Replay::Inconclusive(why) => return plain(Outcome::Unknown, format!("stale: {why}")),
+            Replay::Failed(finding) => *finding,
         };
-        (Ok(plain_result(outcome, found)), finding)
+        let verdict = if finding.is_violation() {
+            Ok(plain_result(Outcome::Violated, finding.headline()))
+        } else {
+            Err(Failure {
+                exit: Exit::Node,
+                message: format!("{}: {}\n{finding}", outside::path(path), finding.headline()),
+            })
+        };
+        Ok(Checked {
+            labels: finding.identity().labels,
+            finding: Some(finding),
+            ..Checked::new(verdict)
+        })
     }
 
     /// Shrinks a script if it fails, saves it as a finding with its page and test, and returns the new script's path.

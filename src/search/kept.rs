@@ -7,10 +7,10 @@ use std::{
 
 use sibcheck_base::outside;
 use sibcheck_campaign::{
-    RunError, Subject,
-    kept::{DeclaredBounds, KeptFailure, KeptPlan},
+    ObservedRun, RunError, Subject,
+    kept::{DeclaredBounds, KeptPlan, KeptRun, Replaying},
 };
-use sibcheck_checkers::history::Status;
+use sibcheck_checkers::{Outcome, history::Status};
 use sibcheck_engine::{KeptCase, Mode, Replay};
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::{
@@ -118,13 +118,7 @@ fn have_same_probe(one: &Dialect, other: &Dialect) -> bool {
 
 /// Whether a case that was kept for a violation in none of the `supported` dialects has only made a node fail, before it served
 /// any request.
-fn is_of_unsupported_dialect(
-    kept: &KeptPlan,
-    failure: &KeptFailure,
-    supported: &[Dialect],
-) -> bool {
-    let plan = &kept.plan;
-    let observed = &failure.first.observed;
+fn is_of_unsupported_dialect(plan: &Plan, observed: &ObservedRun, supported: &[Dialect]) -> bool {
     let mut operations = observed.run.operations();
     let is_unsupported = |own| !supported.iter().any(|other| have_same_probe(own, other));
     plan.program.as_ref().is_some_and(is_unsupported)
@@ -156,13 +150,9 @@ impl<S: Subject> KeptPlans<'_, S> {
         &self,
         case: &KeptCase,
         SearchContext { job, observer }: SearchContext<'_>,
-    ) -> Result<Replay<(KeptFailure, S)>, Failure> {
+    ) -> Result<Replay<(KeptRun, S)>, Failure> {
         let kept = match self.scenarios.get(&case.path) {
-            Some(plan) => Some(KeptPlan {
-                plan: plan.clone(),
-                original: None,
-                known: case.known.clone(),
-            }),
+            Some(plan) => Some(KeptPlan::new(plan.clone(), case.known.clone())),
             None => read_kept(case).map_err(with_remedy(job))?,
         };
         let Some(mut kept) = kept else {
@@ -183,28 +173,26 @@ impl<S: Subject> KeptPlans<'_, S> {
         {
             return Ok(skipped);
         }
+        let expect = kept.plan.expect.as_ref();
+        if expect.is_some_and(|expect| expect.verdict != Outcome::Valid) {
+            let why = "not run, since it names its own verdict";
+            return Ok(Replay::Inconclusive(why.to_owned()));
+        }
         let may_be_of_another_program = self.declared.is_some()
             && !job.policy().has_own_cases
             && !self.scenarios.contains_key(&case.path);
-        match kept.replay(&subject, job.threads()) {
-            Ok(Replay::Stale(why)) if may_be_of_another_program => {
+        match kept.replay(&subject, Replaying::whole(job.threads())) {
+            Ok((Replay::Stale(why), _)) if may_be_of_another_program => {
                 Ok(Replay::Inconclusive(format!("stale: {why}")))
             }
-            Ok(Replay::Failed(failure))
+            Ok((Replay::Failed(()), run))
                 if may_be_of_another_program
-                    && is_of_unsupported_dialect(&kept, &failure, &self.dialects) =>
+                    && is_of_unsupported_dialect(&kept.plan, &run.observed, &self.dialects) =>
             {
                 let why = "not run, since the program does not speak its dialect";
                 Ok(Replay::Inconclusive(why.to_owned()))
             }
-            Ok(replay) => Ok(replay.map(|mut failure| {
-                #[cfg(feature = "programs")]
-                {
-                    let only = crate::job::flag("only", &case.path.to_string_lossy());
-                    failure.first.command = format!("sibcheck replay{}{only}", self.flags);
-                }
-                (failure, subject)
-            })),
+            Ok((replay, run)) => Ok(replay.map(|()| (run, subject))),
             Err(error @ RunError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),
             Err(RunError::Machine(why)) => Err(Failure::machine(why)),
         }

@@ -316,19 +316,26 @@ impl<S: Subject> Target for Plans<'_, S> {
             .context
             .observer
             .begin_task(&format!("replaying {path}"));
-        Ok(self
-            .kept
-            .replay(case, self.context)?
-            .map(|(failure, subject)| {
-                let variant = failure
-                    .variant
-                    .map_or_else(String::new, |variant| variant + " of ");
-                PlanFailure {
-                    first: failure.first,
-                    needs: Assumptions::default(),
-                    kept: Some((format!("{variant}the kept plan {path}"), subject)),
-                }
-            }))
+        let replay = self.kept.replay(case, self.context)?;
+        Ok(replay.map(|(run, subject)| {
+            let variant = run.variant.map_or_default(|variant| variant + " of ");
+            let mut first = FirstFailure {
+                seed: run.plan.network.seed,
+                plan: run.plan,
+                observed: run.observed,
+                command: String::new(),
+            };
+            #[cfg(feature = "programs")]
+            {
+                let only = crate::job::flag("only", &case.path.to_string_lossy());
+                first.command = format!("sibcheck replay{}{only}", self.kept.flags);
+            }
+            PlanFailure {
+                first,
+                needs: Assumptions::default(),
+                kept: Some((format!("{variant}the kept plan {path}"), subject)),
+            }
+        }))
     }
 
     /// Runs the queued rounds, however long that takes: to stop by the clock would change the order of runs.

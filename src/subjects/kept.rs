@@ -40,25 +40,23 @@ pub(crate) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
     if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
         return Ok(None);
     }
-    let plan = read_plan(&case.path)?.1;
-    let path = original_of(&case.path);
-    let original = path
-        .exists()
-        .then(|| read_plan(&path))
-        .transpose()?
-        .map(|(_, original)| original);
-    if original
-        .as_ref()
-        .is_some_and(|original| (&original.program, original.store) != (&plan.program, plan.store))
-    {
+    let mut kept = KeptPlan::new(read_plan(&case.path)?.1, case.known.clone());
+    kept.original = read_original(&case.path, &kept.plan)?;
+    Ok(Some(kept))
+}
+
+/// Reads the original of the plan at `path`, if it has one.
+pub(crate) fn read_original(path: &Path, plan: &Plan) -> Result<Option<Plan>, Failure> {
+    let path = original_of(path);
+    if !path.exists() {
+        return Ok(None);
+    }
+    let original = read_plan(&path)?.1;
+    if (&original.program, original.store) != (&plan.program, plan.store) {
         return Err(Failure::usage(format!(
             "{} is for another store or dialect than the plan beside it; remove it",
             outside::path(&path)
         )));
     }
-    Ok(Some(KeptPlan {
-        plan,
-        original,
-        known: case.known.clone(),
-    }))
+    Ok(Some(original))
 }

@@ -55,9 +55,15 @@ pub use tally::Tally;
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_campaign::{Assumptions, ObservedRun, Purpose, Subject, kept::UNTESTED_PATTERN};
+use sibcheck_campaign::{
+    ObservedRun, Purpose, Subject,
+    kept::{KeptPlan, KeptRun, Replaying},
+};
 use sibcheck_checkers::AnyCheckedHistory;
-use sibcheck_engine::rust_test::{Folders, test_name};
+use sibcheck_engine::{
+    Replay,
+    rust_test::{Folders, test_name},
+};
 use sibcheck_importers::verify::{self, ClaimOrLevel};
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_simulator::{
@@ -336,10 +342,15 @@ impl Check {
         read.map_err(|error| Problem::unknown(format_args!("the plan to replay: {error}")))
     }
 
-    /// Runs a saved plan once.
-    fn run_saved<S: Subject>(&self, subject: &S, mut plan: Plan) -> Result<Tally, Problem> {
-        let observed =
-            Assumptions::replay(subject, &mut plan, Purpose::Repeat).map_err(Problem::unknown)?;
+    /// Runs a saved plan, as `sibcheck replay` does when its file is named.
+    fn run_saved<S: Subject>(&self, subject: &S, plan: Plan) -> Result<Tally, Problem> {
+        let how = Replaying {
+            is_alone: true,
+            purpose: Purpose::Repeat,
+            jobs: 1,
+        };
+        let replayed = KeptPlan::new(plan, None).replay(subject, how);
+        let (replay, KeptRun { plan, observed, .. }) = replayed.map_err(Problem::unknown)?;
         if observed.is_finding() {
             return Err(self.problem(
                 &subject.name(),
@@ -348,18 +359,14 @@ impl Check {
                 &observed,
             ));
         }
-        let run = &observed.run;
-        if let Some(shortfall) = run.record.shortfalls.first() {
-            return Err(Problem::unknown(shortfall));
-        }
-        if plan.setup.violated_pattern.is_some() && !run.has_retested(&plan) {
-            return Err(Problem::unknown(UNTESTED_PATTERN));
-        }
-        if run.history.verdict().outcome != Outcome::Valid && !run.has_retested(&plan) {
-            return Err(Problem::new(Outcome::Unknown, verdict(&*run.history)));
+        if let Replay::Stale(why) | Replay::Untested(why) | Replay::Inconclusive(why) = replay {
+            let history = &*observed.run.history;
+            let is_undecided = history.verdict().outcome == Outcome::Unknown;
+            let lacks = is_undecided.then(|| format!("\n{}", verdict(history)));
+            return Err(Problem::unknown(why + &lacks.unwrap_or_default()));
         }
         let mut tally = sibcheck_campaign::Tally::default();
-        tally.count(&plan, run);
+        tally.count(&plan, &observed.run);
         Ok(Tally::of(tally))
     }
 

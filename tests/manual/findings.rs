@@ -53,7 +53,8 @@ fn each_kind_of_finding_has_an_example() {
     let cases = corpus::find(&root.join("corpora/histories"))
         .unwrap()
         .into_iter();
-    let histories = cases.filter_map(|case| Some((case.check(None).unwrap().evidence?, case.path)));
+    let histories =
+        cases.filter_map(|case| Some((corpus::check(&case).unwrap()?.evidence?, case.path)));
     for (checked, path) in histories.chain([bank(root)]) {
         for (at, violation) in checked.violations().iter().enumerate() {
             let explanation = violation.explanation();

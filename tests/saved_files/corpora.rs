@@ -14,28 +14,21 @@ use sibcheck_checkers::{
     format::{AnyHistory, read_recorded},
 };
 
-use crate::support::root;
+use crate::support::{empty_folder, root, run_args};
 
 /// Judges every file below a folder of `corpora/`, and returns their number.
 fn replay(folder: &str) -> usize {
     let path = root().join("corpora").join(folder);
-    let saved = corpus::find(&path).unwrap();
-    for case in &saved {
-        let result = case.check(None).unwrap();
-        assert!(
-            result.as_expected,
-            "{}: {}, expected: {:?}",
-            case.path.display(),
-            result.found,
-            result.expected
-        );
-        assert!(
-            result.expected.is_some(),
-            "{}: it names no verdict",
-            case.path.display()
-        );
+    let arguments = ["replay", path.to_str().unwrap(), "--format", "json"];
+    let results = empty_folder(&format!("corpus-{}", folder.replace('/', "-")));
+    let output = run_args(&results, &arguments).expect(0, &[]);
+    let report: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
+    let cases = report["cases"].as_array().unwrap();
+    for case in cases {
+        assert_eq!(case["as_expected"], true, "{case}");
+        assert!(case["expected"].is_string(), "it names no verdict: {case}");
     }
-    saved.len()
+    cases.len()
 }
 
 #[test]

@@ -17,9 +17,7 @@ use sibcheck_simulator::{
     simulation::FaultName,
 };
 
-use super::{
-    Assumptions, CheckedRun, FirstFailure, ObservedRun, Purpose, Repeats, RunError, Subject,
-};
+use super::{Assumptions, CheckedRun, ObservedRun, Purpose, Repeats, RunError, Subject};
 
 pub use crate::failure::NODE_FAILURE;
 
@@ -134,9 +132,6 @@ fn is_implied(fault: FaultName, survived: &[FaultName]) -> bool {
     survived.contains(&fault) || graver.any(|graver| survived.contains(graver))
 }
 
-/// Why a replay proves nothing about the pattern that its plan once violated.
-pub const UNTESTED_PATTERN: &str = "no request succeeds, or its pattern for logs no longer matches any line; if you reworded the lines, correct violated_pattern and log_patterns in the plan";
-
 /// How often [`KeptPlan::reliability`] runs the plan itself.
 const REPLAYS: usize = 3;
 
@@ -157,13 +152,54 @@ pub struct KeptPlan {
     pub known: Option<String>,
 }
 
-/// The failure of a kept plan.
+/// How a saved plan is replayed.
+#[derive(Clone, Copy, Debug)]
+pub struct Replaying {
+    /// Whether only this plan is asked for, and not its whole case.
+    pub is_alone: bool,
+    /// The purpose of the plan's own run.
+    pub purpose: Purpose,
+    /// The number of threads for its variations.
+    pub jobs: usize,
+}
+
+impl Replaying {
+    /// The replay of a whole case on this many threads.
+    pub const fn whole(jobs: usize) -> Self {
+        Self {
+            is_alone: false,
+            purpose: Purpose::Search,
+            jobs,
+        }
+    }
+}
+
+/// A run of a kept case.
 #[derive(Debug)]
-pub struct KeptFailure {
-    /// The failing run. It has no command.
-    pub first: FirstFailure,
-    /// Which plan that was, unless it was the kept one itself.
+pub struct KeptRun {
+    /// Which plan it had, unless that was the kept one itself.
     pub variant: Option<String>,
+    /// That plan, with only the assumptions that a failure needs.
+    pub plan: Plan,
+    /// The run.
+    pub observed: ObservedRun,
+}
+
+impl KeptRun {
+    /// Whether it has failed without an undeclared promise.
+    fn has_failed(&self) -> bool {
+        self.observed.is_finding() && self.plan.setup.assumes.is_empty()
+    }
+
+    /// Why its failure proves nothing, if it needs an undeclared promise.
+    fn condition(&self) -> Option<String> {
+        let guarantee = self.plan.setup.assumes.first()?;
+        let breach = self.observed.breach.as_ref();
+        let label = breach.map_or_default(|breach| format!(": {}", breach.label()));
+        Some(format!(
+            "fails only under {guarantee}, which no profile declares{label}"
+        ))
+    }
 }
 
 /// How many runs of a case have failed.
@@ -178,30 +214,24 @@ pub struct Reliability {
 /// A plan to try, with its description unless it is the kept one.
 type Variant = (Option<String>, Plan);
 
-/// A run of a variant. Its plan has only the assumptions that a failure needs.
-type VariantRun = (Variant, ObservedRun);
-
-/// Whether a run has failed without an undeclared promise.
-fn has_failed(((_, plan), observed): &VariantRun) -> bool {
-    observed.is_finding() && plan.setup.assumes.is_empty()
-}
-
 /// The first shortfall in the runs of a case, which begin with that of its plan. Only that run needs virtual time: the failure
 /// was seen without the further faults of the original.
-fn first_shortfall(all: &[VariantRun]) -> Option<&Shortfall> {
-    let mut runs = all
-        .iter()
-        .map(|(_, observed)| &observed.run.record.shortfalls);
+fn first_shortfall(all: &[KeptRun]) -> Option<&Shortfall> {
+    let mut runs = all.iter().map(|run| &run.observed.run.record.shortfalls);
     let own = runs.next()?.first();
     own.or_else(|| runs.flatten().find(|shortfall| !shortfall.is_of_time()))
 }
 
-/// What a report says of a saved plan whose run has a shortfall and no finding.
-pub fn not_tested(shortfall: &Shortfall) -> String {
-    format!("not tested: {shortfall}")
-}
-
 impl KeptPlan {
+    /// A plan without an original.
+    pub const fn new(plan: Plan, known: Option<String>) -> Self {
+        Self {
+            plan,
+            original: None,
+            known,
+        }
+    }
+
     /// Leaves out an original that demands more than is declared, and tells `on_left_out` why. Returns the result if the plan
     /// itself does.
     pub fn restrict<F>(
@@ -215,6 +245,14 @@ impl KeptPlan {
         on_left_out(declared.excess_of(self.original.as_ref()?)?);
         self.original = None;
         None
+    }
+
+    /// Whether such a replay runs more than the plan. One that is asked for alone may still miss its bug: any edit may move
+    /// the preemption of a race, and other rules give another run.
+    pub fn has_variations(&self, how: Replaying) -> bool {
+        let Self { plan, .. } = self;
+        let is_race = plan.setup.preempts_threads && plan.violated.is_some();
+        !how.is_alone || plan.expect.is_none() && (is_race || plan.setup.had_other_rules)
     }
 
     /// The plan, the original and the neighbours.
@@ -246,18 +284,23 @@ impl KeptPlan {
         variants
     }
 
-    /// Runs variants with up to `jobs` threads, until one `is_last`. The first runs alone, since the others rely on
+    /// Runs variants until one `is_last`. The first runs alone, since the others rely on
     /// what it learns.
     fn run<S: Subject>(
         &self,
         subject: &S,
         variants: Vec<Variant>,
-        jobs: usize,
-        is_last: impl Fn(&VariantRun) -> bool + Sync,
-    ) -> Result<Vec<VariantRun>, RunError> {
-        let execute = |(): &mut (), (name, mut plan): Variant| {
-            let observed = Assumptions::replay(subject, &mut plan, Purpose::Search)?;
-            Ok(((name, plan), observed))
+        Replaying { purpose, jobs, .. }: Replaying,
+        is_last: impl Fn(&KeptRun) -> bool + Sync,
+    ) -> Result<Vec<KeptRun>, RunError> {
+        let execute = |(): &mut (), (variant, mut plan): Variant| {
+            let purpose = variant.as_ref().map_or(purpose, |_| Purpose::Search);
+            let observed = Assumptions::replay(subject, &mut plan, purpose)?;
+            Ok(KeptRun {
+                variant,
+                plan,
+                observed,
+            })
         };
         let mut variants = variants.into_iter();
         let mut all = variants
@@ -269,7 +312,7 @@ impl KeptPlan {
             let is_alone =
                 self.plan.time == Time::Real || S::statistics(&subject.known()).was_in_real_time;
             let workers = &mut vec![(); if is_alone { 1 } else { jobs }];
-            let check = |result: &Result<VariantRun, RunError>| match result {
+            let check = |result: &Result<KeptRun, RunError>| match result {
                 Ok(run) if !is_last(run) => ControlFlow::Continue(()),
                 _ => ControlFlow::Break(()),
             };
@@ -281,6 +324,7 @@ impl KeptPlan {
     }
 
     /// Runs the plan, then the original, then the neighbours, until one fails. A known bug has to fail under its label.
+    /// Returns what came of it, with the run that has failed, or else that of the plan.
     ///
     /// # Errors
     ///
@@ -288,53 +332,34 @@ impl KeptPlan {
     pub fn replay(
         &self,
         subject: &impl Subject,
-        jobs: usize,
-    ) -> Result<Replay<KeptFailure>, RunError> {
-        if self
-            .plan
-            .expect
-            .as_ref()
-            .is_some_and(|expect| expect.verdict != Outcome::Valid)
-        {
-            return Ok(Replay::Inconclusive(
-                "not run, since it names its own verdict".to_owned(),
-            ));
-        }
-        let known = self.known.as_ref().filter(|label| !label.is_empty());
-        let is_wanted = |run: &VariantRun| {
-            has_failed(run) && known.is_none_or(|label| identity(&run.1).labels.contains(label))
+        how: Replaying,
+    ) -> Result<(Replay<()>, KeptRun), RunError> {
+        let variants = if self.has_variations(how) {
+            self.variants(subject)
+        } else {
+            vec![(None, self.plan.clone())]
         };
-        let mut all = self.run(subject, self.variants(subject), jobs, is_wanted)?;
-        if let Some(at) = all
-            .iter()
-            .position(is_wanted)
-            .or_else(|| all.iter().position(has_failed))
-        {
-            let ((variant, plan), observed) = all.swap_remove(at);
-            let first = FirstFailure {
-                seed: plan.network.seed,
-                plan,
-                observed,
-                command: String::new(),
-            };
-            return Ok(Replay::Failed(KeptFailure { first, variant }));
-        }
-        if let Some(shortfall) = first_shortfall(&all) {
-            return Ok(Replay::Untested(not_tested(shortfall)));
-        }
-        if let Some(guarantee) = all
-            .iter()
-            .find_map(|((_, plan), _)| plan.setup.assumes.first())
-        {
-            return Ok(Replay::Inconclusive(format!(
-                "fails only under {guarantee}, which no profile declares"
-            )));
-        }
-        let runs: Vec<_> = all.iter().map(|(_, observed)| &observed.run).collect();
-        Ok(
-            why_stale(&self.plan, &runs)
-                .map_or(Replay::Passed, |why| Replay::Stale(why.to_owned())),
-        )
+        let known = self.known.as_ref().filter(|label| !label.is_empty());
+        let is_wanted = |run: &KeptRun| {
+            run.has_failed()
+                && known.is_none_or(|label| identity(&run.observed).labels.contains(label))
+        };
+        let mut all = self.run(subject, variants, how, is_wanted)?;
+        let failed = all.iter().position(is_wanted);
+        let failed = failed.or_else(|| all.iter().position(KeptRun::has_failed));
+        let runs: Vec<_> = all.iter().map(|run| &run.observed.run).collect();
+        let replay = if failed.is_some() {
+            Replay::Failed(())
+        } else if let Some(shortfall) = first_shortfall(&all) {
+            Replay::Untested(format!("not tested: {shortfall}"))
+        } else if let Some(condition) = all.iter().find_map(KeptRun::condition) {
+            Replay::Inconclusive(condition)
+        } else if let Some(why) = why_stale(&self.plan, &runs, how.is_alone) {
+            Replay::Stale(why.to_owned())
+        } else {
+            Replay::Passed
+        };
+        Ok((replay, all.swap_remove(failed.unwrap_or(0))))
     }
 
     /// Runs the plan several times, and each of the others once, as far as there is time.
@@ -355,18 +380,14 @@ impl KeptPlan {
         };
         variants.splice(..0, vec![(None, self.plan.clone()); again]);
         let watch = Stopwatch::start();
-        let all = self.run(subject, variants, jobs, |_| {
+        let all = self.run(subject, variants, Replaying::whole(jobs), |_| {
             watch.elapsed() > MAX_MEASURING_TIME
         })?;
         let count = |is_plan: bool| {
-            let own = all
-                .iter()
-                .filter(|((name, _), _)| name.is_none() == is_plan);
-            own.fold(Repeats { failed: 0, runs: 0 }, |count, (_, observed)| {
-                Repeats {
-                    failed: count.failed + u32::from(observed.is_finding()),
-                    runs: count.runs + 1,
-                }
+            let own = all.iter().filter(|run| run.variant.is_none() == is_plan);
+            own.fold(Repeats { failed: 0, runs: 0 }, |count, run| Repeats {
+                failed: count.failed + u32::from(run.observed.is_finding()),
+                runs: count.runs + 1,
             })
         };
         Ok(Reliability {
@@ -400,7 +421,7 @@ fn has_struck(run: &CheckedRun, name: FaultName) -> bool {
 }
 
 /// Why the runs of a case prove nothing although none has failed, if they do not.
-fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
+fn why_stale(plan: &Plan, runs: &[&CheckedRun], is_alone: bool) -> Option<&'static str> {
     let has_success = |run: &&CheckedRun| {
         run.operations()
             .take(run.record.planned)
@@ -416,8 +437,13 @@ fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
             .filter(|name| name.is_internal())
             .all(|name| has_struck(run, name))
     };
-    let needs_faults = !plan.faults.is_empty() && !plan.is_scenario() && !plan.setup.idle_faults;
-    if plan.setup.violated_pattern.is_none() && !runs.iter().any(has_success) {
+    // After a fix, a fault may well miss the messages of a single run.
+    let needs_faults =
+        !is_alone && !plan.faults.is_empty() && !plan.is_scenario() && !plan.setup.idle_faults;
+    if plan.setup.violated_pattern.is_none()
+        && plan.operations() > 0
+        && !runs.iter().any(has_success)
+    {
         Some("no request succeeds")
     } else if !runs.iter().any(has_internal_faults) {
         Some("its disk fault or its action no longer happens")
@@ -428,7 +454,9 @@ fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
     } else if runs.iter().any(has_verdict) {
         None
     } else if plan.setup.violated_pattern.is_some() {
-        Some(UNTESTED_PATTERN)
+        Some(
+            "no request succeeds, or its pattern for logs no longer matches any line; if you reworded the lines, correct violated_pattern and log_patterns in the plan",
+        )
     } else {
         Some("no run tests enough for a verdict")
     }

@@ -6,10 +6,11 @@
 
 use std::{
     io::{self, ErrorKind},
+    path::Path,
     process::ExitCode,
 };
 
-use sibcheck_base::interrupt::EndSignal;
+use sibcheck_base::{interrupt::EndSignal, outside};
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
 
@@ -57,6 +58,16 @@ impl Exit {
             Self::Machine,
         ];
         all.into_iter().find(|exit| exit.code() == code)
+    }
+
+    /// The verdict that it stands for, unless the command failed.
+    pub const fn outcome(self) -> Option<Outcome> {
+        match self {
+            Self::Holds => Some(Outcome::Valid),
+            Self::Violation => Some(Outcome::Violated),
+            Self::Inconclusive => Some(Outcome::Unknown),
+            Self::Usage | Self::Node | Self::Machine | Self::Interrupted(_) => None,
+        }
     }
 
     /// The priority of the code; a lower rank wins.
@@ -128,6 +139,15 @@ impl std::fmt::Display for Failure {
 impl std::error::Error for Failure {}
 
 impl Failure {
+    /// The same with the file that it is about before its message.
+    #[must_use]
+    pub fn in_file(self, path: &Path) -> Self {
+        Self {
+            message: format!("{}: {}", outside::path(path), self.message),
+            ..self
+        }
+    }
+
     /// A failure because the command line or a file named on it is invalid.
     pub fn usage(message: impl Into<String>) -> Self {
         Self {
