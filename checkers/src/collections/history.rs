@@ -46,6 +46,16 @@ impl Model {
         self.into()
     }
 
+    /// Whether it collects distinct elements, all of which a read returns.
+    pub const fn is_set(self) -> bool {
+        matches!(self, Self::Broadcast | Self::GSet)
+    }
+
+    /// Whether it has a log for each key, although a history has them all as one object.
+    pub const fn has_logs(self) -> bool {
+        matches!(self, Self::Kafka)
+    }
+
     /// The claims that it can be checked against, the weakest first.
     pub const fn claims(self) -> &'static [Claim] {
         match self {

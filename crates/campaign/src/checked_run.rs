@@ -230,11 +230,10 @@ impl CheckedRun {
         let evidence_steps = steps(&evidence);
         // The steps on the evidence's keys up to its last operation: of all clients, and of its clients only.
         let last = evidence.last().copied();
-        let has_logs =
-            plan.program.as_ref().and_then(Dialect::model) == Some(collections::Model::Kafka);
+        let model = plan.program.as_ref().and_then(Dialect::model);
         let key = |op: &OpId| {
             // A history has all logs as one object, so only the plan tells them apart.
-            if has_logs {
+            if model.is_some_and(collections::Model::has_logs) {
                 let (client, step) = self.record.steps.get(op.at())?;
                 return Some(plan.clients.get(*client)?.get(*step)?.key);
             }

@@ -73,10 +73,7 @@ impl<W: Workload> External<'_, W> {
     /// Whether stable latencies would be wrong: the run is in lockstep, and a node may have timers on the machine's clock.
     pub(crate) fn detect_unseen_timers(&mut self) -> bool {
         self.time.is_lockstep()
-            && matches!(
-                self.program.dialect.model(),
-                Some(Model::Broadcast | Model::GSet)
-            )
+            && self.program.dialect.model().is_some_and(Model::is_set)
             && (0..)
                 .take(self.members.len())
                 .any(|node| self.wait_real_time(node, Duration::ZERO, &mut Vec::new()))

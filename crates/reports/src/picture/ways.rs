@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     history::{Name, OpId, Party, TimeNs},
 };
 
-use super::trace::{Fate, Trace, TraceMessage};
+use super::{Fate, Trace, TraceMessage};
 
 /// The nodes that could know of something, each with when it first could, and by which message.
 pub(super) struct Propagation(BTreeMap<u32, (TimeNs, Option<usize>)>);
@@ -23,7 +23,7 @@ impl Propagation {
         carries: impl Fn(&TraceMessage) -> bool,
     ) -> Self {
         let arrived = |(at, message): (usize, &TraceMessage)| {
-            let arrives = message.fate.arrives() && message.is_between_nodes();
+            let arrives = message.fate.is_delivery() && message.is_between_nodes();
             arrives.then_some((message.ended?, at))
         };
         let messages = trace.messages.iter().enumerate();
@@ -91,11 +91,7 @@ impl Way {
     /// nodes exchanged no message that shows the value.
     pub fn of(checked: &dyn AnyCheckedHistory, violation: usize, trace: &Trace) -> Option<Self> {
         let history = &checked.of::<collections::Action>()?.history;
-        let is_set = matches!(
-            history.tables.model,
-            collections::Model::Broadcast | collections::Model::GSet
-        );
-        if !is_set {
+        if !history.tables.model.is_set() {
             return None;
         }
         let violations = checked.violations();
@@ -127,7 +123,7 @@ impl Way {
         let missed = missed.filter(|node| !reached.0.contains_key(node));
         let fates = |node: u32| {
             let to = trace.messages.iter().filter(|message| {
-                message.to == Party::Node(node) && shows(message) && !message.fate.arrives()
+                message.to == Party::Node(node) && shows(message) && !message.fate.is_delivery()
             });
             (name(node), to.map(|message| message.fate).collect())
         };

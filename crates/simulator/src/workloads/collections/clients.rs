@@ -107,7 +107,7 @@ impl workloads::Clients<Collections> for Clients {
     fn prepare_write(&mut self, key: &Key, write: Act) -> Act {
         self.keys.push(key.clone());
         self.written.push(0);
-        if !matches!(self.model, Model::Broadcast | Model::GSet) {
+        if !self.model.is_set() {
             return write;
         }
         // A set has no keys, so the element has to be new.
@@ -128,13 +128,13 @@ impl workloads::Clients<Collections> for Clients {
         let key = self.keys.get(write.key as usize).map_or("", Key::as_str);
         match self.model {
             Model::Transactions => returns_first_write(&read.action.response.to_json(), key),
-            Model::Broadcast | Model::GSet => {
+            model if model.is_set() => {
                 let element = self.values.last().and_then(Json::as_f64);
                 let returned = read.action.response.to_json();
                 let mut returned = returned.as_array().into_iter().flatten();
                 returned.any(|each| each.as_f64() == element)
             }
-            Model::Kafka => {
+            model if model.has_logs() => {
                 let polled = self.next_offsets.get(&write.client);
                 polled.is_some_and(|offsets| offsets.contains_key(key))
             }
@@ -278,7 +278,7 @@ impl workloads::Clients<Collections> for Clients {
             }
             Reply::Uncertain => return None,
         };
-        if self.model == Model::Kafka {
+        if self.model.has_logs() {
             self.track_offsets(call, action, &result);
         }
         action.response = Data::from(result);
