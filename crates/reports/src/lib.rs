@@ -13,21 +13,15 @@
 #[cfg(feature = "programs")]
 mod causes;
 #[cfg(feature = "command-line")]
-mod format;
-#[cfg(feature = "command-line")]
-mod github;
+mod formats;
 mod human;
 #[cfg(feature = "command-line")]
 mod job_of_command;
 #[cfg(feature = "command-line")]
 pub mod json;
-#[cfg(feature = "command-line")]
-mod junit;
 mod levels;
 #[cfg(feature = "command-line")]
 mod library;
-#[cfg(feature = "command-line")]
-mod markdown;
 #[cfg(feature = "command-line")]
 mod merge;
 pub mod page;
@@ -38,9 +32,9 @@ mod phrases;
 pub mod picture;
 #[cfg(feature = "command-line")]
 mod shards;
-#[cfg(feature = "command-line")]
-mod summary;
 pub mod timeline;
+#[cfg(feature = "command-line")]
+mod tree;
 mod unchecked_invariants;
 mod weaker_claims;
 pub mod words;
@@ -53,7 +47,7 @@ pub use human::verdict;
 pub use weaker_claims::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
-    format::{FORMATS, Format},
+    formats::{FORMATS, Format},
     merge::merge,
     shards::Shards,
     writer::{Canvas, Page, ReportContent, Writer},

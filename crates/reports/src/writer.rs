@@ -19,11 +19,8 @@ pub enum ReportContent<'a> {
 
 /// A report that is being written.
 ///
-/// To add a format, implement this trait as `junit.rs` does, add a row to `FORMATS` in `format.rs`, and name the format
-/// in the README.
-///
 /// A format must not make an inconclusive result look like success. Pass external text (names, values, paths, node
-/// output) through `Outside`, `OutsideLines` or `outside::path`, which escape it.
+/// output) through `Outside`, `OutsideLines` or `outside::path`, which escape it. The cases of `tree` are escaped already.
 pub trait Writer {
     /// Allows diagrams in the text. Formats without any ignore it.
     fn draw(&mut self, _canvas: Canvas) {}

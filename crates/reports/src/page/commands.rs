@@ -15,7 +15,7 @@ use sibcheck_results::{
 
 use super::{Section, check, document, library, proof, text, title};
 use crate::{
-    summary,
+    tree::kept_cases,
     writer::{ReportContent, Writer},
 };
 
@@ -131,7 +131,7 @@ fn check_sections(report: &Report) -> Vec<Section> {
     if let Some(last) = sections.last_mut() {
         let content = html! {
             (last.content)
-            @for case in summary::kept(report) { p { (case.name) ": " (case.line) } }
+            @for case in kept_cases(report) { p { (case.name) ": " (case.line) } }
             p.command { "Repeat it with " code { (Outside(&report.command)) } }
             @if let Some(signal) = report.interrupted {
                 p { "Interrupted by " (signal.name()) ": the check is incomplete." }
@@ -240,15 +240,10 @@ fn verify_section(verified: &VerifyResult, at: usize) -> Section {
 
 fn conformance_section(report: &conform::ConformResult) -> Section {
     let met = |result: &CaseResult| if result.is_met() { "met" } else { "NOT MET" };
-    let all = report.cases.iter().all(|case| case.result.is_met());
     Section {
         subject: String::new(),
         title: "Conformance".to_owned(),
-        outcome: Some(if all {
-            Outcome::Valid
-        } else {
-            Outcome::Violated
-        }),
+        outcome: report.exit().outcome(),
         content: html! {
             table { tbody { @for case in &report.cases {
                 tr { th scope="row" { (Outside(&case.name)) } td { (met(&case.result)) } }

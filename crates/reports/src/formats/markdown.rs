@@ -5,37 +5,37 @@ use std::fmt::Write as _;
 use sibcheck_checkers::Outcome;
 
 use crate::{
-    summary::{Item, ItemOutcome, items},
+    tree::{Case, State, summary},
     writer::{ReportContent, Writer},
 };
 
 /// The report: a table, and below it the proofs.
 #[derive(Default)]
 pub(super) struct MarkdownReport {
-    items: Vec<Item>,
+    cases: Vec<Case>,
 }
 
 impl Writer for MarkdownReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
-        self.items.extend(items(content));
+        self.cases.extend(summary(content));
         String::new()
     }
 
     fn end(&mut self) -> String {
         let mut text = "| what | result | |\n| --- | --- | --- |\n".to_owned();
-        for Item {
-            name, end, line, ..
-        } in &self.items
+        for Case {
+            name, state, line, ..
+        } in &self.cases
         {
             let name = in_a_cell(name);
             let line = in_a_cell(line);
             // Writing to a string cannot fail.
-            let _ = writeln!(text, "| {name} | {} | {line} |", end.word());
+            let _ = writeln!(text, "| {name} | {} | {line} |", state.word());
         }
-        let needs_details = |item: &&Item| item.end != ItemOutcome::Checked(Outcome::Valid);
-        for item in self.items.iter().filter(needs_details) {
-            if !item.details.is_empty() {
-                let _ = write!(text, "\n{}:\n\n{}", code(&item.name), block(&item.details));
+        let needs_details = |case: &&Case| case.state != State::Checked(Outcome::Valid);
+        for case in self.cases.iter().filter(needs_details) {
+            if !case.details.is_empty() {
+                let _ = write!(text, "\n{}:\n\n{}", code(&case.name), block(&case.details));
             }
         }
         text

@@ -1,14 +1,18 @@
 //! The formats of reports. Each has its own file, and an entry here.
 
-use crate::junit::JunitReport;
+mod github;
+mod junit;
+mod markdown;
+
 use crate::{
-    github::GithubReport,
     human::Human,
     json::JsonReport,
-    markdown::MarkdownReport,
     page::HtmlReport,
     writer::{Page, ReportContent, Writer},
 };
+use github::GithubReport;
+use junit::JunitReport;
+use markdown::MarkdownReport;
 
 /// A format of reports.
 #[derive(Clone, Copy, Debug)]

@@ -3,7 +3,7 @@
 use sibcheck_checkers::Outcome;
 
 use crate::{
-    summary::{Item, ItemOutcome, items},
+    tree::{Case, State, summary},
     writer::{ReportContent, Writer},
 };
 
@@ -13,7 +13,7 @@ pub(super) struct GithubReport;
 
 impl Writer for GithubReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
-        items(content).iter().map(annotation).collect()
+        summary(content).map(|case| annotation(&case)).collect()
     }
 
     fn end(&mut self) -> String {
@@ -21,23 +21,24 @@ impl Writer for GithubReport {
     }
 }
 
-fn annotation(item: &Item) -> String {
-    let Item {
+fn annotation(case: &Case) -> String {
+    let Case {
         name,
-        end,
+        state,
         line,
         details,
-    } = item;
-    let level = match end {
-        ItemOutcome::Checked(Outcome::Valid) => {
+        ..
+    } = case;
+    let level = match state {
+        State::Checked(Outcome::Valid) => {
             let line = format!("sibcheck: {name}: valid; {line}\n");
             // Two colons are a command at the beginning of a line only, and this anywhere in it.
             return line.replace("##[", "## [");
         }
-        ItemOutcome::Checked(Outcome::Unknown) | ItemOutcome::Skipped => "warning",
-        ItemOutcome::Checked(Outcome::Violated) | ItemOutcome::Failed => "error",
+        State::Checked(Outcome::Unknown) | State::Skipped => "warning",
+        State::Checked(Outcome::Violated) | State::Failed => "error",
     };
-    let title = escaped(&format!("{name}: {}", end.word()));
+    let title = escaped(&format!("{name}: {}", state.word()));
     let title = title.replace(':', "%3A").replace(',', "%2C");
     let all = format!("{line}\n{details}");
     format!("::{level} title={title}::{}\n", escaped(all.trim_end()))
@@ -56,14 +57,13 @@ mod tests {
 
     #[test]
     fn text_from_outside_begins_no_command() {
-        let item = |end| Item {
+        let case = |state| Case {
             name: "a,b:\nc".to_owned(),
-            end,
             line: "50 %\n::error::x".to_owned(),
-            details: String::new(),
+            ..Case::new("", state, "", "")
         };
         assert_eq!(
-            annotation(&item(ItemOutcome::Failed)),
+            annotation(&case(State::Failed)),
             "::error title=a%2Cb%3A%0Ac%3A failed::50 %25%0A::error::x\n"
         );
     }
