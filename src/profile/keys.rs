@@ -5,12 +5,7 @@ use std::fmt::Display;
 use sibcheck_base::outside;
 use toml::de::DeValue;
 
-use crate::settings::{Form, Options, Profile, ROWS, Row, Scope, values};
-
-/// The options that are keys.
-pub(super) fn keys() -> impl Iterator<Item = &'static Row> {
-    ROWS.iter().filter(|row| row.scope >= Scope::Profile)
-}
+use crate::settings::{Form, Options, Profile, Row, values};
 
 impl Row {
     /// Reads the value of its key into the options.
@@ -65,7 +60,8 @@ pub(crate) fn in_own_words(message: &str, profile: &Profile) -> String {
     for piece in pieces {
         let end = piece.find(|letter: char| !letter.is_ascii_lowercase() && letter != '-');
         let (name, rest) = piece.split_at(end.unwrap_or(piece.len()));
-        let key = keys().find(|key| key.key == name && key.value(&profile.overrides).is_none());
+        let key =
+            Row::keys().find(|key| key.key == name && key.value(&profile.overrides).is_none());
         is_of_file |= key.is_some_and(|key| tables().any(|table| key.value(table).is_some()));
         text.extend(if key.is_some() {
             ["`", name, "`", rest]
@@ -159,7 +155,7 @@ mod tests {
 
     fn lines_of(text: &str) -> Vec<String> {
         let profiles = crate::profile::parse(text, Path::new(""), values::dialect).unwrap();
-        keys()
+        Row::keys()
             .filter_map(|row| row.line(&profiles[0].shared))
             .collect()
     }

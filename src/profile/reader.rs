@@ -10,9 +10,9 @@ use toml::{
 
 use super::{
     PLANS_FOLDER, VERSION,
-    keys::{command_line, count, duration, keys, text, texts},
+    keys::{command_line, count, duration, text, texts},
 };
-use crate::settings::{NamedDialect, Options, Profile};
+use crate::settings::{NamedDialect, Options, Profile, Row};
 
 /// The most programs in a file, and the most dialects of each.
 const MAX_ENTRIES: usize = 100;
@@ -294,7 +294,7 @@ impl Reader<'_> {
     ) -> Result<(), ProfileError> {
         for entry in entries(table) {
             let name = entry.0.get_ref().as_ref();
-            if let Some(key) = keys().find(|row| row.key == name) {
+            if let Some(key) = Row::keys().find(|row| row.key == name) {
                 self.value(entry, |value| key.read(options, value))?;
             } else if !other_keys.contains(&name) {
                 let name: String = name.chars().take(60).collect();
@@ -334,7 +334,7 @@ fn suggestion(unknown: &str, other_keys: &[&str]) -> String {
     let known: Vec<&str> = other_keys
         .iter()
         .copied()
-        .chain(keys().map(|row| row.key))
+        .chain(Row::keys().map(|row| row.key))
         .collect();
     let candidates = known.iter().map(|key| (*key, *key)).chain(SYNONYMS);
     let scored = candidates.map(|(name, key)| (strsim::jaro(&unknown.to_lowercase(), name), key));

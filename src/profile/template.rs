@@ -10,7 +10,7 @@ use sibcheck_simulator::plans::{Guarantee, Time};
 
 use super::{
     PLANS_FOLDER, VERSION,
-    keys::{keys, list, quoted},
+    keys::{list, quoted},
 };
 use crate::settings::{FAULTS, Options, PreparedProgram, Row, Rule, TimeMode};
 
@@ -59,7 +59,7 @@ impl Template<'_> {
         if self.has_declared_dialect {
             lines.push(self.dialects_line());
         }
-        let keys = keys().filter(|key| key.name != FAULTS.name);
+        let keys = Row::keys().filter(|key| key.name != FAULTS.name);
         lines.extend(keys.filter_map(|key| key.line(self.declared)));
         lines
     }
@@ -110,7 +110,7 @@ impl Template<'_> {
         if !self.has_declared_dialect {
             lines.push(self.dialects_line());
         }
-        for key in keys().filter(|key| key.line(self.declared).is_none()) {
+        for key in Row::keys().filter(|key| key.line(self.declared).is_none()) {
             lines.extend(self.lines_of(key, &observed));
         }
         if lines.is_empty() {

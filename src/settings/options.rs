@@ -11,7 +11,7 @@ use sibcheck_simulator::{
     workloads::{Dialect, collections::TransactionOptions},
 };
 
-use super::{Options, ROWS, Scope};
+use super::{Options, ROWS, Row};
 
 /// The value of `time`; `None` for `auto`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl Options {
     /// These options, with what they leave open taken from `base`.
     pub(crate) fn or(&self, base: &Self) -> Self {
         let mut options = self.clone();
-        for row in ROWS.iter().filter(|row| row.scope >= Scope::Profile) {
+        for row in Row::keys() {
             (row.field.inherit)(&mut options, base);
         }
         options

@@ -2,7 +2,7 @@
 
 use sibcheck_simulator::plans::Flags;
 
-use super::Options;
+use super::{Options, ROWS};
 
 /// How a value is written in a flag and in a profile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,23 +91,32 @@ impl Row {
         }
     }
 
+    /// Sets its heading and its text in `--help`.
     pub(super) const fn help(mut self, heading: &'static str, help: &'static str) -> Self {
         self.heading = heading;
         self.help = help;
         self
     }
 
+    /// Gives its key another name than its flag.
     pub(super) const fn key(self, key: &'static str) -> Self {
         Self { key, ..self }
     }
 
+    /// Sets who takes it.
     pub(super) const fn scope(self, scope: Scope) -> Self {
         Self { scope, ..self }
     }
 
+    /// Makes built-in stores refuse it.
     pub(super) const fn of_programs(mut self) -> Self {
         self.is_of_programs = true;
         self
+    }
+
+    /// The options that are keys of profiles.
+    pub(crate) fn keys() -> impl Iterator<Item = &'static Self> {
+        ROWS.iter().filter(|row| row.scope >= Scope::Profile)
     }
 
     /// Its value in some options, if they have one.

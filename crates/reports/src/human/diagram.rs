@@ -9,7 +9,9 @@ use sibcheck_simulator::trace::TraceEvent;
 use textwrap::core::display_width;
 
 use crate::{
-    picture::{Arrow, Bar, Fate, Picture, Relation, Scope, Span, SpanKind, States, Trace},
+    picture::{
+        Arrow, Bar, Fate, Picture, Relation, Scope, Span, SpanKind, States, Trace, fate_label,
+    },
     writer::Canvas,
 };
 
@@ -220,7 +222,7 @@ impl<'p> Drawing<'p> {
         let begin = self.middle(from);
         let end = self.middle(to);
         let half = usize::midpoint(begin, end);
-        let arrives = fate.arrives() || fate == Fate::AtDeadNode;
+        let arrives = fate.is_delivery() || fate == Fate::AtDeadNode;
         // A message that is lost ends at the first wall on its way, or in the middle.
         let wall = |at: &usize| cells[*at] == '┃';
         let lost_at = if right {
@@ -474,7 +476,7 @@ fn part(at: TimeNs, place: usize, arrow: &Arrow, part: MessagePart) -> DiagramRo
     let text = if part == MessagePart::First {
         ""
     } else {
-        arrow.fate.name()
+        fate_label(arrow.fate)
     };
     DiagramRow {
         at: (at, Rank::Message, place),

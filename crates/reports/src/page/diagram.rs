@@ -5,7 +5,9 @@ use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::{explanation::moment, history::Status};
 use textwrap::core::display_width;
 
-use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Span, SpanKind};
+use crate::picture::{
+    Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Span, SpanKind, fate_label,
+};
 
 use super::layout::{
     Anchor, HEAD, INSIDE, LABEL_LINE, LINE, Label, LabelKind, Layout, NODE, TRACK, pixels,
@@ -291,9 +293,9 @@ fn arrow(
     };
     let from = from + towards * edge(arrow.from);
     let to = to - towards * edge(arrow.to);
-    let arrives = arrow.fate.arrives();
+    let arrives = arrow.fate.is_delivery();
     let (x, y) = match (arrow.fate, bottom) {
-        (Fate::Lost | Fate::Cut | Fate::InFlight, ended) => {
+        (Fate::Lost | Fate::Cut | Fate::Sent, ended) => {
             let down = ended.map_or(7, |ended| (ended - top) / 2);
             let wall = wall_on_the_way(arrow, picture).map(|left| layout.between(left));
             (wall.unwrap_or(i32::midpoint(from, to)), top + down)
@@ -301,7 +303,7 @@ fn arrow(
         (_, ended) => (to, ended.unwrap_or(top)),
     };
     let usual = arrow.fate == Fate::Delivered;
-    let label = arrow.fate.name();
+    let label = fate_label(arrow.fate);
     let name_of = |lane: usize| Outside(&picture.lanes[lane].name).to_string();
     let description = format!(
         "{} {} → {}{}{label}: {}",
@@ -321,7 +323,7 @@ fn arrow(
                 path d={ "M" (from) " " (top) "L" (x) " " (y) } marker-end={ "url(#" (name) "-" (head) ")" } {}
             } @else {
                 path d={ "M" (from) " " (top) "L" (x) " " (y) } {}
-                @if arrow.fate != Fate::InFlight { path class="end" d=(cross(x, y)) {} }
+                @if arrow.fate != Fate::Sent { path class="end" d=(cross(x, y)) {} }
             }
         }
     }

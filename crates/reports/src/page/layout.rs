@@ -10,7 +10,7 @@ use sibcheck_base::{outside::Outside, sorting::Order};
 use sibcheck_checkers::history::TimeNs;
 
 use super::rows::{EventPhase, LayoutEvent, Rows};
-use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Span};
+use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Span, fate_label};
 
 /// The width of a client's lane.
 const CLIENT: i32 = 204;
@@ -280,7 +280,7 @@ impl Placer<'_> {
         let mut groups: BTreeMap<_, (usize, [bool; 2])> = BTreeMap::new();
         let mut events = Vec::new();
         for (at, (arrow, label)) in picture.arrows.iter().zip(labels).enumerate() {
-            let text = match (label.as_str(), arrow.fate.name()) {
+            let text = match (label.as_str(), fate_label(arrow.fate)) {
                 (text, "") | ("", text) => text.to_owned(),
                 (kind, fate) => format!("{kind}: {fate}"),
             };
@@ -331,7 +331,7 @@ impl Placer<'_> {
 
     /// Labels a message above its start, or on its node's lane if a client sends or receives it.
     fn message_label(&mut self, sent: LayoutEvent, arrow: &Arrow, text: &str) {
-        let is_usual = matches!(arrow.fate, Fate::Delivered | Fate::InFlight);
+        let is_usual = matches!(arrow.fate, Fate::Delivered | Fate::Sent);
         let kind = if is_usual {
             LabelKind::Message
         } else {

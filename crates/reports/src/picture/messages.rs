@@ -17,10 +17,10 @@ use sibcheck_checkers::{
 };
 
 use super::{
-    Scope,
+    Fate, Scope,
     states::Changes,
     steps::Steps,
-    trace::{Fate, Trace, TraceMessage, is_handshake},
+    trace::{Trace, TraceMessage, is_handshake},
     ways::Propagation,
 };
 
@@ -133,14 +133,14 @@ pub(super) fn of<'t>(
         } else {
             changes(Some(message.sent), message.from)
         };
-        let is_hit = !matches!(fate, Fate::Delivered | Fate::InFlight);
+        let is_hit = !matches!(fate, Fate::Delivered | Fate::Sent);
         let is_first_hit = is_hit && hit.insert((from.min(to), from.max(to), fate));
         let rank =
             if triggers.contains(&at) || past.contains(&at) && changes(message.ended, message.to) {
                 Rank::Cause
             } else if ways.contains(&at)
                 || is_hit
-                    && !fate.arrives()
+                    && !fate.is_delivery()
                     && has_news
                     && missed.insert((
                         from,
@@ -175,7 +175,7 @@ pub(super) fn of<'t>(
 
 /// Whether a message is part of a handshake, and was not lost.
 fn is_routine(message: &TraceMessage) -> bool {
-    is_handshake(&message.content) && (message.fate.arrives() || message.fate == Fate::InFlight)
+    is_handshake(&message.content) && (message.fate.is_delivery() || message.fate == Fate::Sent)
 }
 
 const fn number(party: Party) -> u32 {
@@ -237,7 +237,9 @@ fn triggers<'t>(
     responses: impl Iterator<Item = &'t TraceMessage>,
     between: &[(usize, &'t TraceMessage)],
 ) -> BTreeSet<usize> {
-    let arrived = between.iter().filter(|(_, message)| message.fate.arrives());
+    let arrived = between
+        .iter()
+        .filter(|(_, message)| message.fate.is_delivery());
     let arrivals: BTreeMap<_, _> = arrived
         .map(|&(at, message)| ((message.ended, number(message.to)), (at, message)))
         .collect();
@@ -267,7 +269,7 @@ fn causal_past(
     }
     let mut arrived: Vec<_> = between
         .iter()
-        .filter(|(_, message)| message.fate.arrives())
+        .filter(|(_, message)| message.fate.is_delivery())
         .collect();
     arrived.order_by_key(|(at, message)| Reverse((message.ended, *at)));
     let mut past = BTreeSet::new();

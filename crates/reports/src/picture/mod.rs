@@ -23,9 +23,10 @@ use sibcheck_checkers::{
 pub use causes::{Reason, Relation};
 pub use faults::{Span, SpanKind};
 pub use messages::Arrow;
+pub use sibcheck_simulator::trace::Fate;
 pub use states::States;
 pub(crate) use trace::is_handshake;
-pub use trace::{Fate, Trace, TraceMessage};
+pub use trace::{Trace, TraceMessage, fate_label};
 pub use versions::{Disagreement, Replacement, StoredVersion, Versions};
 pub use ways::{Hop, Way};
 

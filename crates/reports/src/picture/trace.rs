@@ -10,43 +10,17 @@ use sibcheck_checkers::{
     AnyCheckedHistory,
     history::{FaultKind, Name, Party, TimeNs},
 };
-use sibcheck_simulator::trace::{self, MessageEvent, TraceEvent};
+use sibcheck_simulator::trace::{self, Fate, MessageEvent, TraceEvent};
 
-/// What became of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fate {
-    /// It arrived.
-    Delivered,
-    /// It arrived after one that was sent later.
-    Late,
-    /// It arrived a second time.
-    Again,
-    /// It was lost by chance.
-    Lost,
-    /// A partition kept it from arriving.
-    Cut,
-    /// It arrived at a node that was down.
-    AtDeadNode,
-    /// It was on its way at the end.
-    InFlight,
-}
-
-impl Fate {
-    /// The word at the arrow; empty for a usual delivery.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Delivered | Self::InFlight => "",
-            Self::Late => "late",
-            Self::Again => "twice",
-            Self::Lost => "lost",
-            Self::Cut => "cut off",
-            Self::AtDeadNode => "node down",
-        }
-    }
-
-    /// Whether it reached its receiver.
-    pub const fn arrives(self) -> bool {
-        matches!(self, Self::Delivered | Self::Late | Self::Again)
+/// The word at the arrow of a message; empty for a usual delivery.
+pub const fn fate_label(fate: Fate) -> &'static str {
+    match fate {
+        Fate::Delivered | Fate::Sent => "",
+        Fate::Late => "late",
+        Fate::Again => "twice",
+        Fate::Lost => "lost",
+        Fate::Cut => "cut off",
+        Fate::AtDeadNode => "node down",
     }
 }
 
@@ -82,15 +56,7 @@ impl TraceMessage {
             to,
             sent: event.ns,
             ended: None,
-            fate: match event.fate {
-                trace::Fate::Sent => Fate::InFlight,
-                trace::Fate::Lost => Fate::Lost,
-                trace::Fate::Cut => Fate::Cut,
-                trace::Fate::AtDeadNode => Fate::AtDeadNode,
-                trace::Fate::Delivered => Fate::Delivered,
-                trace::Fate::Late => Fate::Late,
-                trace::Fate::Again => Fate::Again,
-            },
+            fate: event.fate,
             kind: kind.unwrap_or_default().to_owned(),
             content,
         }
@@ -142,11 +108,11 @@ impl Trace {
             };
             let mut message = TraceMessage::new(event, *from, *to);
             let key = (&event.from, &event.to, event.number);
-            if message.fate == Fate::InFlight {
+            if message.fate == Fate::Sent {
                 positions.insert(key, messages.len());
             } else if let Some(&position) = positions.get(&key) {
                 let first: &mut TraceMessage = &mut messages[position];
-                if first.fate == Fate::InFlight {
+                if first.fate == Fate::Sent {
                     first.ended = Some(event.ns);
                     first.fate = message.fate;
                     continue;

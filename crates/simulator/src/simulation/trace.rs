@@ -87,7 +87,7 @@ impl From<NodeChange> for &'static str {
 }
 
 /// A stage in the lifecycle of a message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fate {
     /// It was sent, and is in flight.
     Sent,
