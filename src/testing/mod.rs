@@ -190,7 +190,7 @@ impl Check {
         self
     }
 
-    /// Runs this saved plan once, instead of drawing plans. It is the JSON of [`Problem::plan`] or of a `plan.json`, and has
+    /// Replays this saved plan, instead of drawing plans. It is the JSON of [`Problem::plan`] or of a `plan.json`, and has
     /// its own nodes, faults and claim.
     #[must_use]
     pub fn replay(mut self, plan: impl Into<String>) -> Self {
