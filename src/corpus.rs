@@ -162,13 +162,13 @@ fn kind(path: &Path) -> Option<CaseKind> {
         }
     }
     // What gzip has packed keeps its name before the last dot.
-    let packed = path.extension() == Some("gz".as_ref());
+    let packed = files::has_extension(path, "gz");
     let name = if packed {
         path.file_stem()?
     } else {
         path.as_os_str()
     };
-    match Path::new(name).extension()?.to_str()? {
+    match Path::new(name).extension()?.to_ascii_lowercase().to_str()? {
         "json" => Some(CaseKind::Plan),
         scenario::EXTENSION => Some(CaseKind::Scenario),
         "jsonl" => Some(CaseKind::History),
@@ -353,6 +353,7 @@ mod tests {
         assert_eq!(kind("elsewhere/artifacts/clock_merge/crash-0123"), None);
         assert_eq!(kind("corpora/fuzz/unknown/seed"), None);
         assert_eq!(kind("plan.json.gz"), Some(CaseKind::Plan));
+        assert_eq!(kind("CART.SCENARIO"), Some(CaseKind::Scenario));
         assert_eq!(kind("notes.md"), None);
     }
 }

@@ -60,6 +60,12 @@ pub fn decoded(input: impl Read) -> impl Read {
         .build(input)
 }
 
+/// Whether a file's name has this extension, in any letter case.
+pub fn has_extension(path: &Path, extension: &str) -> bool {
+    path.extension()
+        .is_some_and(|own| own.eq_ignore_ascii_case(extension))
+}
+
 /// Reads a whole text file, [`decoded`]. O(length), which is bounded.
 ///
 /// # Errors

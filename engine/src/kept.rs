@@ -58,9 +58,9 @@ impl KeptCase {
         for path in entries.iter().map(fs::DirEntry::path) {
             if path.is_dir() {
                 cases.extend(Self::all_in(&path)?);
-            } else if path
-                .extension()
-                .is_some_and(|end| end == "json" || end == "scenario")
+            } else if ["json", "scenario"]
+                .iter()
+                .any(|end| files::has_extension(&path, end))
                 && !Self::is_original(&path)
             {
                 cases.push(Self::at(path)?);

@@ -20,7 +20,7 @@ pub(crate) const SEED: u64 = 1;
 
 /// Whether a file is named like a scenario.
 pub(crate) fn is_scenario(path: &Path) -> bool {
-    path.extension() == Some(EXTENSION.as_ref())
+    files::has_extension(path, EXTENSION)
 }
 
 /// Reads a file, and lets `parse` make the scenario of its text.
