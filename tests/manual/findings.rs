@@ -1,4 +1,4 @@
-//! Tests that the corpus has an example of each kind of finding, and that the manual shows them as they are printed.
+//! Tests that the corpus has an example of each kind of finding, and that the manual lists them.
 //!
 //! `SIBCHECK_REGENERATE=1 cargo test --test all findings::` updates the page.
 
@@ -15,13 +15,12 @@ use std::{
 
 use sibcheck::corpus;
 use sibcheck_checkers::{
-    AnyCheckedHistory, CheckedHistory, Invariant,
-    explanation::{FindingKind, Moment},
+    AnyCheckedHistory, CheckedHistory,
+    explanation::FindingKind,
     format::AnyHistory,
     transactions::{Level, check},
 };
 use sibcheck_importers::import::{Options, import};
-use sibcheck_reports::words::wrapped;
 
 use crate::support::root;
 
@@ -48,8 +47,8 @@ fn bank(root: &Path) -> (Arc<dyn AnyCheckedHistory>, PathBuf) {
 #[test]
 fn each_kind_of_finding_has_an_example() {
     let root = root();
-    // The shortest example of each kind and invariant. Examples that lead their reports are preferred.
-    let mut examples: BTreeMap<(&str, Invariant), (bool, usize, String)> = BTreeMap::new();
+    // The shortest example of each kind. Examples that lead their reports are preferred.
+    let mut examples = BTreeMap::new();
     let cases = corpus::find(&root.join("corpora/histories"))
         .unwrap()
         .into_iter();
@@ -58,48 +57,27 @@ fn each_kind_of_finding_has_an_example() {
     for (checked, path) in histories.chain([bank(root)]) {
         for (at, violation) in checked.violations().iter().enumerate() {
             let explanation = violation.explanation();
-            let timeline = violation.timeline();
             assert!(
                 explanation.summary.split(' ').count() <= MAX_WORDS,
                 "{explanation}"
             );
-            let file = path.strip_prefix(root).unwrap().display();
-            let mut text = format!(
-                "Violates `{}`: `sibcheck verify {file}`\n\n```text\n",
-                violation.anomaly
-            );
-            writeln!(text, "{}", wrapped(&explanation.to_string(), "", "  ", 116)).unwrap();
-            let steps = timeline.moments.iter().map(Moment::line);
-            // The order of numbered steps can be seen from their times.
-            let links = timeline
-                .links
-                .lines()
-                .filter(|line| !line.starts_with("step "));
-            let links = links.map(str::to_owned);
-            for line in explanation.details.into_iter().chain(steps).chain(links) {
-                writeln!(text, "{}", wrapped(&line, "  ", "    ", 116)).unwrap();
-            }
-            let example = (at != 0 && at != checked.lead(), text.len(), text + "```\n");
+            let file = path.strip_prefix(root).unwrap().to_owned();
+            let example = (at != checked.lead(), violation.evidence.len(), file);
             let best = examples
-                .entry((explanation.kind.name, violation.invariant))
+                .entry(explanation.kind.name)
                 .or_insert_with(|| example.clone());
             *best = example.min(best.clone());
         }
     }
-    let mut page = String::new();
-    for kind in FindingKind::ALL {
-        writeln!(
-            page,
-            "## {}\n\nUsual cause: {}\n",
-            kind.name, kind.usual_cause
-        )
-        .unwrap();
-        // Invariants are in order, so this is the most basic one among the examples that lead their reports.
-        let of_kind = examples.iter().filter(|((name, _), _)| *name == kind.name);
-        let (_, (.., text)) = of_kind
-            .min_by_key(|(_, (is_secondary, ..))| *is_secondary)
-            .unwrap_or_else(|| panic!("corpora/histories has no example of {}", kind.name));
-        writeln!(page, "{text}").unwrap();
+    let mut page = "| finding | usual cause | example |\n| --- | --- | --- |\n".to_owned();
+    for FindingKind {
+        name, usual_cause, ..
+    } in FindingKind::ALL
+    {
+        let (.., file) = examples
+            .get(name)
+            .unwrap_or_else(|| panic!("corpora/histories has no example of {name}"));
+        writeln!(page, "| {name} | {usual_cause} | `{}` |", file.display()).unwrap();
     }
     crate::support::blocks::compare(
         &root.join("docs/reference/findings.md"),

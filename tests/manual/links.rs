@@ -109,11 +109,7 @@ fn the_book_has_every_page_and_links_only_to_its_own_files() {
 
 #[test]
 fn hand_written_pages_are_short() {
-    let exempt = [
-        "reference/messages.md",
-        "reference/findings.md",
-        "reference/reports.md",
-    ];
+    let exempt = ["reference/messages.md", "reference/reports.md"];
     for page in crate::support::manual() {
         let lines = fs::read_to_string(&page).unwrap().lines().count();
         assert!(
@@ -125,13 +121,13 @@ fn hand_written_pages_are_short() {
 }
 
 #[test]
-fn the_pages_for_users_have_at_most_56_000_words() {
+fn the_pages_for_users_have_at_most_53_000_words() {
     let for_users = crate::support::manual().into_iter().filter(|page| {
         !page.parent().unwrap().ends_with("development") && !page.ends_with("README.md")
     });
     let words = |page| fs::read_to_string(page).unwrap().split_whitespace().count();
     let words: usize = for_users.map(words).sum();
-    assert!(words <= 56_000, "{words} words");
+    assert!(words <= 53_000, "{words} words");
 }
 
 /// `tutorials.rs` runs them.
