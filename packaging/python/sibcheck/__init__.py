@@ -65,7 +65,7 @@ def kept_tests(**flags: object) -> Callable[[str], None]:
 
     def test(case: str) -> None:
         __tracebackhide__ = True
-        replay(only=case, **flags)
+        replay(**{**flags, "only": case})
         if Path(case).with_suffix(".known").exists():
             pytest.xfail("a known bug")
 
