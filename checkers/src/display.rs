@@ -64,6 +64,20 @@ pub(crate) fn is_beginning(part: &Json, whole: &Json) -> bool {
     (MIN_PREFIX_BYTES..whole.len()).contains(&part.len()) && whole.starts_with(part)
 }
 
+/// Whether one value is a string, and the other is what that string spells, as with `"7"` and `7`.
+pub(crate) fn is_retyped(one: &Json, other: &Json) -> bool {
+    let spells = |text: &Json, value: &Json| {
+        let parsed = text.as_str().map(serde_json::from_str::<Json>);
+        !value.is_null() && parsed.is_some_and(|parsed| parsed.is_ok_and(|parsed| parsed == *value))
+    };
+    spells(one, other) || spells(other, one)
+}
+
+/// The sentence on a write whose value was returned with another type.
+pub(crate) fn retyped(write: &str) -> String {
+    format!("It differs only in its type from {write}")
+}
+
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     let mut last = ' ';

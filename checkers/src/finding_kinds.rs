@@ -60,6 +60,11 @@ impl FindingKind {
         self == GARBAGE_READ
     }
 
+    /// Whether a value was read that no write can explain, so that another initial value might.
+    pub fn lacks_a_write(self) -> bool {
+        [GARBAGE_READ, FUTURE_READ, ABORTED_READ].contains(&self)
+    }
+
     /// A finding of this kind. The summary lacks its full stop.
     pub fn explain(self, summary: impl Into<String>) -> Explanation {
         Explanation {
@@ -215,6 +220,10 @@ kinds! {
     DUPLICATE_ID = "Duplicate id",
         "ids lack the node's name",
         "a counter restarts after a crash" if Restart;
+    ID_OUT_OF_ORDER = "Id out of order",
+        "two nodes give out ids at once",
+        "a clock goes back",
+        "the limit of a batch of ids is not saved" if Restart;
     DUPLICATE_ELEMENT = "Duplicate element",
         "a retried or duplicated message is applied each time that it arrives" if RepeatedMessage;
     WRONG_SUM = "Wrong sum",

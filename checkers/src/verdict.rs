@@ -502,6 +502,8 @@ pub enum Reason {
         /// What happened, and the remedy.
         what: String,
     },
+    /// Ids should rise, but are of kinds that have no order.
+    UnorderedIds,
     /// Transactions violate an isolation level that nobody declared. The verdict has the violations of that level.
     UndeclaredLevel,
     /// The verdict depends on how a file is read. The text names the options that settle it.

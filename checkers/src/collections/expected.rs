@@ -63,6 +63,9 @@ pub(super) fn expected(
         }
         CollectionFinding::Skipped { poll, offset, .. } => (poll, format!("have offset {offset}")),
         CollectionFinding::NotCommitted { op, offset } => (op, format!("not have offset {offset}")),
+        CollectionFinding::LowerId { earlier, later } => {
+            (later, format!("be above {}", returned(earlier)))
+        }
         CollectionFinding::OutOfOrder { earlier, later } => {
             (later, format!("get an offset above {}", returned(earlier)))
         }

@@ -35,6 +35,7 @@ impl Object for Action {
         Invariant::RegularReads,
         Invariant::MonotonicWrites,
         Invariant::ReplicaMonotonicity,
+        Invariant::Linearizability,
         Invariant::UniqueIds,
         Invariant::NoRepeatedElement,
         Invariant::ExactSum,
@@ -47,6 +48,7 @@ impl Object for Action {
     fn summary(claim: Claim) -> &'static str {
         match claim {
             Claim::Eventual => "nothing is lost or made up",
+            Claim::Linearizable => "ids rise in real time",
             other => other.summary(),
         }
     }

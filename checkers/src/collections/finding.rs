@@ -117,6 +117,13 @@ pub enum CollectionFinding {
         /// The offset.
         offset: u64,
     },
+    /// An id is below one that had been given out before it was requested.
+    LowerId {
+        /// The request that ended first.
+        earlier: OpId,
+        /// The request that began after that.
+        later: OpId,
+    },
     /// Messages are not in the order in which they were acknowledged.
     OutOfOrder {
         /// The request that was acknowledged first.
@@ -154,7 +161,9 @@ impl CollectionFinding {
             Self::Skipped {
                 poll, observed_by, ..
             } => vec![poll, observed_by],
-            Self::OutOfOrder { earlier, later } => vec![earlier, later],
+            Self::OutOfOrder { earlier, later } | Self::LowerId { earlier, later } => {
+                vec![earlier, later]
+            }
         }
     }
 

@@ -10,7 +10,7 @@ use crate::{
 
 /// Explains a violation.
 pub(super) fn explain(history: &CollectionHistory, violation: &CollectionViolation) -> Explanation {
-    let is_set = matches!(history.tables.model, Model::Broadcast | Model::GSet);
+    let is_set = history.tables.model.is_set();
     let is_stricter = match violation.invariant {
         Invariant::NoRepeatedElement | Invariant::NoThinAir => is_set,
         invariant => invariant == Invariant::CommittedOffsets,
@@ -50,6 +50,15 @@ impl Explainer<'_> {
                 name(second),
                 returned(first)
             )),
+            CollectionFinding::LowerId { earlier, later } => {
+                kinds::ID_OUT_OF_ORDER.explain(format!(
+                    "{} got the id {} after {} had got {}",
+                    name(later),
+                    returned(later),
+                    name(earlier),
+                    returned(earlier)
+                ))
+            }
             CollectionFinding::FromNowhere {
                 op,
                 ref element,
@@ -159,7 +168,14 @@ impl Explainer<'_> {
     fn unexplained(&self, op: OpId, element: &Data, sent: Option<OpId>) -> Explanation {
         let returned = format!("{} returned {}", self.name(op), display::value(element));
         let Some(sent) = sent else {
-            return kinds::GARBAGE_READ.explain(format!("{returned}, which nobody had sent"));
+            let element = element.to_json();
+            let retyped = self.0.numbered().find(|(_, other)| {
+                other.key == self.0.operations[op.at()].key
+                    && display::is_retyped(&element, &other.action.request.to_json())
+            });
+            return kinds::GARBAGE_READ
+                .explain(format!("{returned}, which nobody had sent"))
+                .with_all(retyped.map(|(other, _)| display::retyped(&describe(self.0, other))));
         };
         let sending = &self.0.operations[sent.at()];
         let name = self.name(sent);

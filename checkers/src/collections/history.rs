@@ -60,6 +60,7 @@ impl Model {
     pub const fn claims(self) -> &'static [Claim] {
         match self {
             Self::Transactions => &[Claim::Linearizable],
+            Self::UniqueIds => &[Claim::Eventual, Claim::Quorum, Claim::Linearizable],
             _ => &[Claim::Eventual, Claim::Quorum],
         }
     }
@@ -67,13 +68,13 @@ impl Model {
     /// The invariants that its histories are tested for.
     pub const fn invariants(self) -> &'static [Invariant] {
         use Invariant::{
-            CommittedOffsets, CompletePolls, ExactSum, MonotonicWrites, NoLostUpdate,
-            NoRepeatedElement, NoThinAir, RegularReads, ReplicaMonotonicity, StableOffsets,
-            StrictSerializability, UniqueIds,
+            CommittedOffsets, CompletePolls, ExactSum, Linearizability, MonotonicWrites,
+            NoLostUpdate, NoRepeatedElement, NoThinAir, RegularReads, ReplicaMonotonicity,
+            StableOffsets, StrictSerializability, UniqueIds,
         };
         match self {
             Self::Echo => &[NoThinAir],
-            Self::UniqueIds => &[UniqueIds],
+            Self::UniqueIds => &[UniqueIds, Linearizability],
             Self::Broadcast | Self::GSet => &[
                 NoThinAir,
                 NoLostUpdate,

@@ -78,6 +78,7 @@ impl Unknown {
                  anomaly, give the weaker level that the store promises, such as --claim read-uncommitted"
                     .to_owned()
             }
+            Reason::UnorderedIds => "ids can be ordered only if all are integers or lists of them, or all are strings; convert them with --map".to_owned(),
             Reason::Assumption(ref why) => format!("the verdict depends on an assumption: {why}"),
             Reason::TooManyClients => {
                 "causality was not tested: there are too many clients for so many operations; \
@@ -116,6 +117,7 @@ impl Reason {
             Self::BusyMachine => "this machine was busy".to_owned(),
             Self::Shortfall { .. } => "a fault was not injected, or evidence was lost".to_owned(),
             Self::UndeclaredLevel => "an undeclared isolation level is violated".to_owned(),
+            Self::UnorderedIds => "the ids have no order".to_owned(),
             Self::Assumption(_) => "the verdict depends on an assumption".to_owned(),
             Self::TooManyClients => "there are too many clients to test causality".to_owned(),
         }

@@ -186,23 +186,25 @@ impl Explainer<'_> {
                 .explain(format!("{observation}, which only a refused cas had sent"))
                 .with(format!("That was {}", history.describe(cas)));
         }
-        let is_whole = |write: &RegisterOperation| match write.action {
-            Action::Write(written) | Action::CompareAndSet { new: written, .. } => {
-                write.key == read.key
-                    && read.completed.is_none_or(|ended| write.invoked <= ended)
-                    && display::is_beginning(history.value(value), history.value(written))
+        let likeness = |(op, write): (OpId, &RegisterOperation)| {
+            let (Action::Write(written) | Action::CompareAndSet { new: written, .. }) =
+                write.action
+            else {
+                return None;
+            };
+            if write.key != read.key || read.completed.is_some_and(|ended| ended < write.invoked) {
+                return None;
             }
-            _ => false,
+            let (value, written) = (history.value(value), history.value(written));
+            if display::is_beginning(value, written) {
+                let write = history.describe(op);
+                return Some(format!("It is only the beginning of what {write} wrote"));
+            }
+            display::is_retyped(value, written).then(|| display::retyped(&history.describe(op)))
         };
-        let whole = history.numbered().find(|(_, write)| is_whole(write));
         kinds::GARBAGE_READ
             .explain(format!("{observation}, which nobody wrote"))
-            .with_all(whole.map(|(write, _)| {
-                format!(
-                    "It is only the beginning of what {} wrote",
-                    history.describe(write)
-                )
-            }))
+            .with_all(history.numbered().find_map(likeness))
     }
 
     /// Evidence of which no order explains every response.

@@ -6,11 +6,10 @@ use serde_json::Value as Json;
 
 use super::{
     Builder, KeyTypeConflict, Level, RepeatedWrite, Transaction, TransactionHistory, check,
-    details::Details,
+    check_with_repeats, details::Details,
 };
 use crate::{
     CheckedHistory,
-    claim::Claim,
     collections::{
         history::{Action as Call, CollectionHistory, field},
         transactions::returned,
@@ -129,15 +128,14 @@ pub fn from_calls(
     Ok(history)
 }
 
-/// Checks plain registers, as transactions of one operation each, for `causal` or for session guarantees. The registers
-/// must not be written twice with the same value.
+/// Checks plain registers, as transactions of one operation each, for `sequential`, `causal` or session guarantees.
 ///
 /// # Errors
 ///
-/// When a value is written twice to a key, or there are appends.
+/// When there are appends, or a value is written twice to a key and the level is not `sequential`.
 pub fn check_registers(
     source: &registers::RegisterHistory,
-    claim: Claim,
+    level: Level,
     max_steps: u64,
 ) -> Result<CheckedHistory<Transaction>, NotTransactions> {
     let tables = &source.tables;
@@ -173,7 +171,9 @@ pub fn check_registers(
             .transaction(false)
             .with_final(tables.final_reads.binary_search(&op).is_ok()))
     })?;
-    let level = Level::of_claim(claim).unwrap_or_else(|| Level::with_guarantees(claim));
+    if level == Level::SEQUENTIAL {
+        return Ok(check_with_repeats(history, Some(level), max_steps)?);
+    }
     let verdict = check(&history, level, max_steps)?;
     Ok(CheckedHistory {
         history: Arc::new(history),

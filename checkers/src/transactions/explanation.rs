@@ -271,11 +271,31 @@ pub(super) fn explain(
             format!("{read} in a region whose range does not hold this key"),
         ),
     };
+    let garbage = steps(history, op).get(step as usize).zip(version);
+    let garbage = garbage.filter(|_| matches!(kind, Local::GarbageRead));
     // Maelstrom has no workloads whose transactions carry details.
     let needs_final_reads = matches!(kind, Local::Divergence | Local::LostWrite);
     finding
         .explain(summary)
+        .with_all(garbage.and_then(|(read, version)| retyped_write(history, read.key, version)))
         .stricter_than_maelstrom(needs_final_reads && history.tables.details.is_empty())
+}
+
+/// A sentence on a write to a key whose value differs from that of a version only in its type.
+fn retyped_write(history: &TransactionHistory, key: u32, version: u32) -> Option<String> {
+    let tables = &history.tables;
+    let read = tables.json(version);
+    history.operations.iter().find_map(|operation| {
+        let write = tables.steps(&operation.action).iter().find(|step| {
+            matches!(step.effect, Effect::Write(written)
+                if step.key == key && display::is_retyped(&read, &tables.json(written)))
+        })?;
+        let client = display::client(history.client_name(operation.client));
+        let what = describe_step(history, *write);
+        Some(display::retyped(&format!(
+            "the value with which {client} {what}"
+        )))
+    })
 }
 
 /// The name by which a shape of cycle is usually known.

@@ -140,7 +140,7 @@ impl Tables {
         })
     }
 
-    fn json(&self, version: u32) -> Json {
+    pub(super) fn json(&self, version: u32) -> Json {
         match self.values[version as usize] {
             Scalar::Integer(integer) => integer.into(),
             Scalar::Other(text) => {

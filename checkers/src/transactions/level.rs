@@ -71,6 +71,8 @@ impl Level {
     pub(super) const READ_ATOMIC: Self = level!("read-atomic", ReadAtomic, Session);
     pub(super) const CAUSAL: Self = level!("causal", Causal, Session);
     pub(super) const SNAPSHOT_ISOLATION: Self = level!("snapshot-isolation", Snapshot, None);
+    /// Sequential consistency. It is another name of `strong-session-serializable`, which plain registers can claim too.
+    pub const SEQUENTIAL: Self = level!("sequential", Serializable, Session);
     /// The level that implies all others.
     pub const STRICT_SERIALIZABLE: Self = level!("strict-serializable", Serializable, RealTime);
 
@@ -104,13 +106,13 @@ impl Level {
         }
     }
 
-    /// Read committed with the session guarantees of a claim.
-    pub(super) fn with_guarantees(claim: Claim) -> Self {
-        Self {
+    /// The level at which plain registers are checked for a claim: its own, or read committed with its session guarantees.
+    pub fn of_registers(claim: Claim) -> Self {
+        Self::of_claim(claim).unwrap_or(Self {
             name: claim.name(),
             guarantees: Some(claim),
             ..level!("read-committed", ReadCommitted, None)
-        }
+        })
     }
 
     /// The name on the command line and in reports.
@@ -180,12 +182,13 @@ impl fmt::Display for Level {
 impl FromStr for Level {
     type Err = UnknownName;
 
-    /// Also takes `strong-serializable` and `linearizable` for `strict-serializable`.
+    /// Also takes `sequential`, and `strong-serializable` and `linearizable` for `strict-serializable`.
     fn from_str(name: &str) -> Result<Self, UnknownName> {
         if matches!(name, "strong-serializable" | "linearizable") {
             return Ok(Self::STRICT_SERIALIZABLE);
         }
-        let found = Self::ALL.iter().find(|level| level.name == name);
+        let mut all = Self::ALL.iter().chain([&Self::SEQUENTIAL]);
+        let found = all.find(|level| level.name == name);
         found.copied().ok_or_else(|| {
             let known: Vec<_> = Self::ALL.iter().map(|level| level.name).collect();
             UnknownName::new("isolation level", name, &known)

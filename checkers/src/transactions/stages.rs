@@ -219,7 +219,7 @@ impl<'h> Checker<'h> {
                 MonotonicWrites,
                 WritesFollowReads,
             ]
-            .map(Level::with_guarantees)
+            .map(Level::of_registers)
             .to_vec()
         } else {
             vec![Level::MONOTONIC_READ_COMMITTED, Level::READ_ATOMIC]

@@ -330,7 +330,8 @@ fn next(reason: &Reason) -> Option<Reason> {
         Reason::BusyMachine => Reason::Shortfall {
             what: "a log was lost".to_owned(),
         },
-        Reason::Shortfall { .. } => Reason::UndeclaredLevel,
+        Reason::Shortfall { .. } => Reason::UnorderedIds,
+        Reason::UnorderedIds => Reason::UndeclaredLevel,
         Reason::UndeclaredLevel => Reason::Assumption("give --keyed".to_owned()),
         Reason::Assumption(_) => return None,
     })
@@ -357,5 +358,5 @@ fn verdicts_of_every_unknown_satisfy_their_schema() {
         assert!(!accepts(&schema, &schema, &json), "{json:#}");
         seen += 1;
     }
-    assert_eq!(seen, 15);
+    assert_eq!(seen, 16);
 }

@@ -28,6 +28,9 @@ impl ClaimOrLevel {
     pub fn claim(self) -> Result<Claim, String> {
         match self {
             Self::Claim(claim) => Ok(claim),
+            Self::Level(Level::SEQUENTIAL) => Err(
+                "sequential applies only to transactions, and to recorded histories of registers; correct --claim".to_owned(),
+            ),
             Self::Level(level) => Err(format!(
                 "{level} is an isolation level, and these are not transactions of reads, writes and appends; correct --claim"
             )),
@@ -66,9 +69,12 @@ impl FromStr for ClaimOrLevel {
 
     fn from_str(name: &str) -> Result<Self, String> {
         name.parse().map(Self::Claim).or_else(|error| {
-            name.parse()
-                .map(Self::Level)
-                .map_err(|_| format!("{error}; for transactions: {}", Self::levels()))
+            name.parse().map(Self::Level).map_err(|_| {
+                format!(
+                    "{error}; for registers also sequential; for transactions: {}",
+                    Self::levels()
+                )
+            })
         })
     }
 }

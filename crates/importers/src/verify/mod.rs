@@ -75,6 +75,9 @@ pub fn verify(input: &dyn Input, options: &Options<'_>) -> Result<Verification, 
         }
     }
     if withheld.is_none() && !options.strongest {
+        if let Some(other) = questions::with_sounder_proof(&reading) {
+            reading = other;
+        }
         reading.apply_default_level();
     }
     let mut remarks = Vec::new();

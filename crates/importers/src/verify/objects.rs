@@ -3,8 +3,10 @@
 use std::{fmt::Display, sync::Arc};
 
 use sibcheck_checkers::{
-    CheckedHistory, Claim, History, Promise, collections, format::AnyHistory, judge, registers,
-    strongest, transactions,
+    CheckedHistory, Claim, History, Promise, collections,
+    format::AnyHistory,
+    judge, registers, strongest,
+    transactions::{self, Level},
 };
 
 use super::{ClaimOrLevel, Error, HistoryVerdicts, Options};
@@ -103,13 +105,18 @@ fn registers(
             history: Arc::new(history),
         });
     }
+    let as_transactions = |level: Level| {
+        let checked = transactions::check_registers(&history, level, options.budget.steps);
+        let checked = checked.map_err(|why| format!("--claim {level}: {why}"))?;
+        Ok(HistoryVerdicts::OneClaim(Box::new(checked)))
+    };
+    if options.claim == Some(ClaimOrLevel::Level(Level::SEQUENTIAL)) {
+        return as_transactions(Level::SEQUENTIAL);
+    }
     let claim = options.claim()?.or(history.header.claim);
     let claim = claim.unwrap_or(Claim::Linearizable);
     if !registers::CLAIMS.contains(&claim) {
-        let checked = transactions::check_registers(&history, claim, options.budget.steps);
-        return Ok(HistoryVerdicts::OneClaim(Box::new(
-            checked.map_err(|why| format!("--claim {claim}: {why}"))?,
-        )));
+        return as_transactions(Level::of_registers(claim));
     }
     let verdict = registers::check_claim(&history, claim, options.budget).map_err(contradicts)?;
     let history = Arc::new(history);

@@ -120,6 +120,13 @@ impl<'a> Reading<'a> {
         })
     }
 
+    /// The number of violations in which a value was read that no write explains.
+    pub(super) fn unwritten_reads(&self) -> usize {
+        let violations = self.checked().map_or_default(AnyCheckedHistory::violations);
+        let kinds = violations.iter().map(|each| each.explanation().kind);
+        kinds.filter(|kind| kind.lacks_a_write()).count()
+    }
+
     /// The line up to which the file was read.
     pub(super) fn last_line(&self) -> u64 {
         let source = self.verification.source.as_ref();

@@ -15,7 +15,7 @@ use super::{
     reading::Reading,
 };
 use crate::{
-    import::{FieldRole, Role, is_result_field, mapping::hints},
+    import::{FieldRole, Remark, Role, is_result_field, mapping::hints},
     models::BuiltIn,
 };
 
@@ -149,6 +149,31 @@ pub(super) fn reason_to_withhold(reading: &Reading<'_>) -> Result<Option<String>
         }
     }
     Ok(None)
+}
+
+/// The reading under another initial value, if that explains a value which the proof says nobody wrote. The verdict
+/// itself has to be the same under all of them.
+pub(super) fn with_sounder_proof<'a>(reading: &Reading<'a>) -> Option<Reading<'a>> {
+    let unwritten = reading.unwritten_reads();
+    if unwritten == 0 {
+        return None;
+    }
+    let others = triggers::initial_value(reading).into_iter().filter_map(
+        |Alternatives { other, .. }| {
+            let found = Reading::of(reading.input, reading.options.with(&other)).ok()?;
+            found.is_violated().then_some((found, other))
+        },
+    );
+    let (mut best, flags) = others.min_by_key(|(other, _)| other.unwritten_reads())?;
+    let text = format!(
+        "the file does not show the initial value, and has a violation with each; this one is found with {}",
+        typed(&flags)
+    );
+    let remark = Remark::new(Remark::ASSUMED_INITIAL, "assumed", text);
+    let remarks = &mut best.verification.source.as_mut()?.remarks;
+    remarks.retain(|other| other.kind != remark.kind);
+    remarks.push(remark);
+    (best.unwritten_reads() <= unwritten && best.headline() != reading.headline()).then_some(best)
 }
 
 /// The choice between the first two answers that give different verdicts.
