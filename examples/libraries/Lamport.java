@@ -1,7 +1,6 @@
 /** A Lamport clock. Write your own adapter with: sibcheck init --library Adapter.java --model process-clock */
 public class Lamport {
     public static String model = "process-clock";
-    public static int edition = 2;
     public static boolean detectsConcurrency = false;
 
     private long time;

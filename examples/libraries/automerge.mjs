@@ -15,7 +15,6 @@ const values = (doc, key) => Object.values(A.getConflicts(doc, key) ?? [doc[key]
 
 export default {
   model: "map",
-  edition: 2,
   policy: "add-wins",
   new: (node) => ({ doc: A.init(options(node)) }),
   put: (box, key, value) => edit(box, (doc) => (doc[key] = value)),

@@ -3,7 +3,6 @@
 /** @type {import("sibcheck").ClockAdapter<Record<string, number>>} */
 export default {
   model: "clock",
-  edition: 2,
   new: () => ({}),
   increment: (clock, actor) => ({ ...clock, [actor]: (clock[actor] ?? 0) + 1 }),
   merge: (a, b) => ({ ...a, ...b }), // wrong: it must keep the larger counter

@@ -1,5 +1,4 @@
 model = "clock"
-edition = 2
 new = dict
 def increment(clock, actor):
     return {**clock, actor: clock.get(actor, 0) + 1}

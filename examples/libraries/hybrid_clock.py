@@ -1,7 +1,6 @@
 """A hybrid logical clock. A stamp is the greatest wall time that its node knows of, and a counter within it."""
 
 model = "process-clock"
-edition = 2
 detects_concurrency = False
 
 def new(node):

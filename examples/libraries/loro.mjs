@@ -15,7 +15,6 @@ function edit(doc, change) {
 
 export default {
   model: "list",
-  edition: 2,
   operations: ["set", "move"],
   new: create,
   insert: (doc, n, value) => edit(doc, (list) => list.insert(n % (list.length + 1), value)),

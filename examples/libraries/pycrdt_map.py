@@ -6,7 +6,6 @@ from typing import Any
 from pycrdt import Doc, Map
 
 model = "map"
-edition = 2
 
 
 def new(node: str) -> Any:

@@ -19,7 +19,6 @@ function edit(doc, change) {
 
 export default {
   model: "text",
-  edition: 2,
   unit: "utf-16",
   new: create,
   splice: (doc, at, count, inserted) =>

@@ -25,6 +25,12 @@ pub(crate) const LOCAL_EFFECT: &str = "local effect";
 /// The law that an update keeps its effect until another one undoes it.
 pub(crate) const NO_LOST_UPDATE: &str = "no lost update";
 
+/// The law that pruning causes only false conflicts.
+pub(crate) const PRUNING: Law = (
+    "pruned order",
+    "a clock that has just been incremented is equal to, or earlier than, one that has not seen that event",
+);
+
 /// The name of a law, and what it means if it is violated.
 pub(crate) type Law = (&'static str, &'static str);
 
@@ -45,7 +51,12 @@ pub(crate) enum Prediction {
     Consistent {
         inverse: Option<usize>,
         chain: Option<[usize; 2]>,
+        /// Whether the stamps may not be equal.
+        are_distinct: bool,
     },
+    /// The order of two clocks that may have been pruned, one of which has just got an event that the other lacks. It is
+    /// either this one, or concurrent.
+    Ahead(Ordering),
     /// `compare` finds an object equal to the copy that was made in this step, or `descends` finds it to descend.
     Unchanged {
         step: usize,
@@ -79,6 +90,8 @@ pub(crate) struct Mismatch {
 pub(crate) enum Test {
     /// The result equals the expected value.
     Equals,
+    /// It is one of these.
+    Among(Json),
     /// It equals the result at this position.
     SameAs(usize),
     /// It has two elements in the same order as the result at this position.
@@ -171,6 +184,14 @@ impl Mismatch {
             test: Test::Equals,
         }
     }
+
+    /// A result of `compare` that is none of the allowed ones.
+    fn among((law, why): Law, allowed: &[&str]) -> Self {
+        Self {
+            test: Test::Among(json!(allowed)),
+            ..Self::new(law, why, allowed.join(" or ").into())
+        }
+    }
 }
 
 impl From<Prediction> for Assertion {
@@ -213,8 +234,21 @@ impl Assertion {
             Prediction::Truth(truth, (law, why)) => {
                 (actual != truth).then(|| Mismatch::new(law, *why, json!(truth)))
             }
-            Prediction::Consistent { inverse, chain } => {
+            Prediction::Consistent {
+                are_distinct: true, ..
+            } if actual == "equal" => Some(Mismatch::among(
+                ("unique stamps", "two events have equal stamps"),
+                &["before", "after"],
+            )),
+            Prediction::Consistent { inverse, chain, .. } => {
                 check_consistent(actual, earlier, *inverse, *chain)
+            }
+            Prediction::Ahead(order) => {
+                let allowed = [Some(*order), None].map(order_word);
+                allowed
+                    .iter()
+                    .all(|word| actual != word)
+                    .then(|| Mismatch::among(PRUNING, &allowed))
             }
             Prediction::Unchanged { step, what, by } => {
                 (actual != "equal" && actual != true).then(|| {
@@ -250,7 +284,7 @@ impl Assertion {
                     )
                 })
             }
-            Prediction::Count(count) => (actual.as_f64() != json!(count).as_f64()).then(|| {
+            Prediction::Count(count) => (!is_same(actual, &json!(count))).then(|| {
                 Mismatch::new(
                     "counter value",
                     "the value is not the sum of the updates received",
@@ -325,7 +359,8 @@ fn check_consistent(
     ))
 }
 
-/// Checks an element of a set, or a key of a map. A map may show one of the current values, or the list of all.
+/// Checks an element of a set, or a key of a map. A map may show one of the current values, or the list of all, in
+/// which equal ones may be one.
 fn check_entry(actual: &Json, key: &str, values: &[Rc<str>]) -> Option<Mismatch> {
     let is_present = actual
         .as_array()
@@ -337,17 +372,19 @@ fn check_entry(actual: &Json, key: &str, values: &[Rc<str>]) -> Option<Mismatch>
         let mismatch = Mismatch::new(
             "conflict policy",
             format!("{key:?} must be {state} after the updates received"),
-            json!({key: state}),
+            corrected(actual, key, values),
         );
         return Some(Mismatch {
             test: Test::Has(key.to_owned(), !is_present),
             ..mismatch
         });
     }
+    let mut distinct = values.to_vec();
+    distinct.dedup();
     let allowed: Vec<Json> = values
         .iter()
         .map(|value| json!(value))
-        .chain([json!(values)])
+        .chain([json!(values), json!(distinct)])
         .collect();
     actual
         .get(key)
@@ -360,6 +397,19 @@ fn check_entry(actual: &Json, key: &str, values: &[Rc<str>]) -> Option<Mismatch>
                 json!({key: values}),
             )
         })
+}
+
+/// A set or a map whose element or key is added with these values, or removed if there are none.
+fn corrected(actual: &Json, key: &str, values: &[Rc<str>]) -> Json {
+    let mut corrected = actual.clone();
+    match (&mut corrected, values) {
+        (Json::Array(items), []) => items.retain(|item| item != key),
+        (Json::Array(items), _) => items.push(key.into()),
+        (Json::Object(entries), []) => entries.retain(|other, _| other != key),
+        (map, [value]) => map[key] = json!(value),
+        (map, _) => map[key] = json!(values),
+    }
+    corrected
 }
 
 /// Checks that the sorted result of a set has each element once.

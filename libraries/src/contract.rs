@@ -10,25 +10,6 @@ pub(crate) const MAX_REPLICAS: usize = 64;
 /// The most keys, or elements of a set, in a script.
 pub(crate) const MAX_KEYS: usize = 4;
 
-/// The largest counter of a clock that declares none.
-pub(crate) const DEFAULT_MAX_COUNTER: u64 = (1 << 31) - 1;
-
-/// The options that only adapters of edition 2 have. An older one may use these names for something else.
-#[cfg(feature = "hosts")]
-pub(crate) const OPTIONS_OF_EDITION_2: [&str; 11] = [
-    "aliasing",
-    "values",
-    "names",
-    "max_entries",
-    "detects_concurrency",
-    "receive_ticks",
-    "max_drift_ms",
-    "resolution_ms",
-    "time_resolution_ms",
-    "local_effect",
-    "unit",
-];
-
 /// The function with which a built-in host prints a value as its library does.
 pub(crate) const SHOW: &str = "__show__";
 
@@ -111,7 +92,7 @@ pub enum Policy {
 pub enum Values {
     /// A new plain string for each write.
     Distinct,
-    /// Also non-ASCII strings; for siblings, also equal and empty ones.
+    /// Also non-ASCII strings; for maps also equal ones, and for siblings equal and empty ones.
     Strings,
     /// Also numbers, booleans, lists and objects.
     Json,
@@ -182,13 +163,11 @@ pub struct Contract {
     pub max_replicas: usize,
     /// The most keys, or elements of a set.
     pub max_keys: usize,
-    /// The largest counter of a clock.
+    /// The largest counter of a clock, or the largest sum of a counter's increments or decrements.
     pub max_counter: u64,
-    /// 1 or 2. Edition 2 turns on the checks that could accuse an older adapter wrongly.
-    pub edition: u32,
-    /// Whether clocks, stamps and contexts are passed without a copy; by default from edition 2 on.
+    /// Whether clocks, stamps and contexts are passed without a copy; by default they are.
     pub aliasing: Option<bool>,
-    /// The values that are written; by default distinct ones, and any strings from edition 2 on.
+    /// The values that are written; by default any strings.
     pub values: Option<Values>,
     /// The names of nodes and actors.
     pub names: Names,
@@ -202,7 +181,8 @@ pub struct Contract {
     pub max_drift_ms: Option<u64>,
     /// The unit to which a process clock rounds its wall time.
     pub resolution_ms: u64,
-    /// Whether an operation acts on its own replica as on a plain list, text, set or map; by default from edition 2 on.
+    /// Whether an operation acts on its own replica as on a plain list, text, set or map. By default it does, but a set or
+    /// map with `set_time` may ignore one whose time is no later than all that its replica has seen.
     pub local_effect: Option<bool>,
     /// Whether a replica may make updates of its own when it receives something.
     pub writes_on_receive: bool,
@@ -251,6 +231,14 @@ impl Model {
         matches!(self, Self::List | Self::Text)
     }
 
+    /// The limit of a library that declares none. That of a counter is the largest safe integer of JavaScript.
+    pub(crate) const fn default_max_counter(self) -> u64 {
+        match self {
+            Self::Counter => (1 << 53) - 1,
+            _ => (1 << 31) - 1,
+        }
+    }
+
     /// Whether it is a set or a map.
     pub(crate) const fn has_entries(self) -> bool {
         matches!(self, Self::Set | Self::Map)
@@ -278,13 +266,7 @@ impl Contract {
             zero_counters: true,
             max_replicas: MAX_REPLICAS,
             max_keys: MAX_KEYS,
-            max_counter: DEFAULT_MAX_COUNTER,
-            // No older adapter has these models.
-            edition: if matches!(model, Model::ProcessClock | Model::Text) {
-                2
-            } else {
-                1
-            },
+            max_counter: model.default_max_counter(),
             aliasing: None,
             values: None,
             names: Names::Numbered,
@@ -304,14 +286,9 @@ impl Contract {
         }
     }
 
-    /// Whether the adapter has a function, and may get calls of it.
+    /// Whether the adapter has a function.
     pub(crate) fn has(&self, function: &str) -> bool {
-        let defines = |function| self.functions.iter().any(|name| name == function);
-        defines(function)
-            && (self.edition >= 2
-                || !self.model.needs_edition_2(function)
-                || self.is_operation(function)
-                || function == "descends" && !defines("compare"))
+        self.functions.iter().any(|name| name == function)
     }
 
     /// Whether a function is one of the adapter's own operations.
@@ -334,17 +311,12 @@ impl Contract {
     /// Whether `close` is called on the replicas of each script.
     #[cfg(feature = "hosts")]
     pub(crate) fn closes_replicas(&self) -> bool {
-        self.edition >= 2
-            && self.model != Model::Clock
-            && self.has("close")
-            && !self.is_operation("close")
+        self.model != Model::Clock && self.has("close") && !self.is_operation("close")
     }
 
     /// Whether an operation must act on its own replica as on a plain collection.
     pub(crate) fn has_local_effect(&self) -> bool {
-        self.local_effect
-            .unwrap_or(self.edition >= 2 && !self.may_order_by_time())
-            && (self.model.is_sequence() || self.model.has_entries())
+        self.local_effect.unwrap_or(true) && (self.model.is_sequence() || self.model.has_entries())
     }
 
     /// Whether it is a replicated type whose wall clocks scripts can set.
@@ -353,8 +325,8 @@ impl Contract {
     }
 
     /// Whether it is a set or a map that may rightly ignore an operation with an old time.
-    fn may_order_by_time(&self) -> bool {
-        self.model.has_entries() && self.has_replica_clocks()
+    pub(crate) fn may_order_by_time(&self) -> bool {
+        self.local_effect.is_none() && self.model.has_entries() && self.has_replica_clocks()
     }
 
     /// Whether a receiver may ever make updates of its own.
@@ -365,19 +337,17 @@ impl Contract {
     /// Whether clocks, stamps and contexts are passed without a copy.
     pub(crate) fn shares_objects(&self) -> bool {
         // A change shows as an object that no longer equals its copy.
-        self.aliasing.unwrap_or(self.edition >= 2)
+        self.aliasing.unwrap_or(true)
             && self.detects_equality
             && (self.model.is_clock() || self.model == Model::Siblings)
     }
 
     /// The values that operations get.
     pub(crate) fn written_values(&self) -> Values {
-        match self.values {
-            _ if self.model.is_clock() || self.model == Model::Counter => Values::Distinct,
-            Some(values) => values,
-            None if self.edition >= 2 => Values::Strings,
-            None => Values::Distinct,
+        if self.model.is_clock() || self.model == Model::Counter {
+            return Values::Distinct;
         }
+        self.values.unwrap_or(Values::Strings)
     }
 
     /// The functions that change a replica, the model's main one first.
@@ -421,32 +391,19 @@ impl Contract {
         };
         let functions = self.model.signatures().0.into_iter().map(|(name, ..)| name);
         // Either of these two gives the order.
-        let is_missing = |name: &&str| {
-            !self.has(name)
-                && !["descends", "compare"].contains(name)
-                && (self.edition >= 2 || !self.model.needs_edition_2(name))
-        };
-        let of_edition = match self.model {
-            _ if self.local_effect == Some(false) => Some("local effects"),
-            _ if self.local_effect.is_none() && self.may_order_by_time() => {
-                Some("local effects (unless local_effect = true)")
-            }
-            _ if self.edition >= 2 => None,
-            Model::Clock => Some("shared objects, equality and hashes (edition = 2)"),
-            Model::Siblings => Some("shared contexts and unusual values (edition = 2)"),
-            Model::Set | Model::Map | Model::List => {
-                Some("local effects and non-ASCII values (edition = 2)")
-            }
-            Model::Opaque => Some("non-ASCII values (edition = 2)"),
-            _ => None,
+        let is_missing = |name: &&str| !self.has(name) && !["descends", "compare"].contains(name);
+        let effects = if self.may_order_by_time() {
+            Some("operations at the same or an earlier time (unless local_effect = true)")
+        } else {
+            (self.local_effect == Some(false)).then_some("local effects")
         };
         values
             .into_iter()
             .chain(functions.filter(is_missing))
-            .chain(of_edition)
+            .chain(effects)
             .chain(
                 self.max_entries
-                    .map(|_| "the order of clocks beyond max_entries"),
+                    .map(|_| "the exact order of clocks beyond max_entries"),
             )
             .collect()
     }
@@ -463,7 +420,7 @@ impl Contract {
         let plain = |name: &str| name.to_lowercase().replace('_', "");
         let describe = |own: &String| {
             if known.contains(&own.as_str()) {
-                return (!self.has(own)).then(|| format!("{own} (needs edition = 2)"));
+                return None;
             }
             let is_lacking = |name: &&&str| {
                 !self.functions.iter().any(|other| other == **name) && **name != "compare"
@@ -520,10 +477,6 @@ impl Contract {
             (
                 !self.detects_equality && self.model != Model::ProcessClock,
                 "detects_equality is for the model process-clock; a clock can have descends instead of compare",
-            ),
-            (
-                !(1..=2).contains(&self.edition),
-                "this build knows the editions 1 and 2",
             ),
             (
                 self.max_entries

@@ -20,6 +20,9 @@ use crate::{
 const OPTION_SCRIPTS: u64 = 200;
 const OPTION_FACTOR: u64 = 5;
 
+/// A difference between wall clocks that every library accepts.
+const SMALL_DRIFT_MS: u64 = 10;
+
 /// The most steps of a script whose objects are printed.
 const MAX_DISPLAYED_STEPS: usize = 100;
 
@@ -103,9 +106,19 @@ impl ScriptFinding {
     /// A note, if the script passes under a condition that libraries often set, and that only their user can spell out.
     fn precondition(&self, machine: &mut dyn Machine) -> Option<&'static str> {
         let mut contract = machine.contract().clone();
-        if contract.offers("set_time") && !self.is_violation() && self.call.starts_with("receive") {
-            contract.max_drift_ms = Some(0);
-            return self.is_absent_from(machine, &compile(&self.script, &contract)).then_some("it passes if all wall clocks agree; if the library limits their difference, declare max_drift_ms");
+        if contract.offers("set_time") {
+            let is_refusal = !self.is_violation() && self.call.starts_with("receive");
+            contract.max_drift_ms = Some(if is_refusal { 0 } else { SMALL_DRIFT_MS });
+            let compiled = compile(&self.script, &contract);
+            // Other scripts tell a limit from a clock that mishandles all skew.
+            if self.is_absent_from(machine, &compiled)
+                && (is_refusal || self.is_permitted(machine, &contract))
+            {
+                return Some(
+                    "it passes if wall clocks stay close; if the library limits their difference, declare max_drift_ms",
+                );
+            }
+            contract = machine.contract().clone();
         }
         let mut compiled = compile(&self.script, &contract);
         let mut unused = MAX_REPLICAS;

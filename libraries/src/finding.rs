@@ -192,46 +192,39 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
             script.model, contract.model
         )));
     }
-    let compiled = compile(script, &contract);
-    let mut run = ScriptRun::of(machine, &compiled, false)?;
-    for _ in 1..script.repeats.unwrap_or(1) {
-        if run.failure.is_none() {
-            run = ScriptRun::of(machine, &compiled, false)?;
+    // A script may have been saved before the adapter had `set_time`. Its operations then tie, which excuses them.
+    let rising = script.with_rising_times();
+    let rising = rising.filter(|_| contract.may_order_by_time());
+    for script in [script].into_iter().chain(&rising) {
+        let compiled = compile(script, &contract);
+        for _ in 0..script.repeats.unwrap_or(1).max(1) {
+            let run = ScriptRun::of(machine, &compiled, false)?;
+            if let Some(finding) = ScriptFinding::new(script, &contract, run) {
+                return Ok(Replay::Failed(Box::new(finding)));
+            }
         }
     }
-    Ok(
-        match (
-            ScriptFinding::new(script, &contract, run),
-            compiled.skipped.first(),
-        ) {
-            (Some(finding), _) => Replay::Failed(Box::new(finding)),
-            (None, Some(step)) => Replay::Inconclusive(
-                match script.steps[*step]
-                    .edits()
-                    .into_iter()
-                    .map(|edit| edit.function)
-                    .find(|function| {
-                        !contract.mutators().contains(&function.as_str())
-                            && !contract.offers(function)
-                    }) {
-                    Some(function) => {
-                        format!(
-                            "step {} calls {function}, which the adapter no longer has",
-                            step + 1
-                        )
-                    }
-                    None => format!(
-                        "the adapter's functions and options do not allow step {}",
-                        step + 1
-                    ),
-                },
-            ),
-            (None, None) if script.steps.is_empty() => {
-                Replay::Inconclusive("it has no steps".to_owned())
-            }
-            (None, None) => Replay::Passed,
-        },
-    )
+    Ok(why_stale(script, &contract).map_or(Replay::Passed, Replay::Inconclusive))
+}
+
+/// Why a script that has passed proves nothing, if it does not.
+fn why_stale(script: &Script, contract: &Contract) -> Option<String> {
+    if script.steps.is_empty() {
+        return Some("it has no steps".to_owned());
+    }
+    let step = *compile(script, contract).skipped.first()?;
+    let edits = script.steps[step].edits();
+    let lacking = edits
+        .iter()
+        .map(|edit| &*edit.function)
+        .find(|function| !contract.mutators().contains(function) && !contract.offers(function));
+    let number = step + 1;
+    Some(match lacking {
+        Some(function) => {
+            format!("step {number} calls {function}, which the adapter no longer has")
+        }
+        None => format!("the adapter's functions and options do not allow step {number}"),
+    })
 }
 
 impl Script {

@@ -19,7 +19,7 @@ use crate::{
     compiled::{
         AdapterCall, Argument, Crash, ExceptionOrigin, Execution, LibraryError, Machine, ResultUse,
     },
-    contract::{Contract, OPTIONS_OF_EDITION_2, SEED},
+    contract::{Contract, SEED},
     output::{lossless, panic_in},
     process::Process,
     toolchain::{Build, Toolchain},
@@ -59,8 +59,6 @@ pub struct Host {
     contract: Contract,
     /// The names of the adapter's variables, which may be misspelt options.
     pub variables: Vec<String>,
-    /// The options that it sets in vain, since they need edition 2.
-    pub ignored: Vec<&'static str>,
     process: Option<Process>,
     /// The seed for the next execution.
     seed: Option<u32>,
@@ -102,37 +100,20 @@ impl Host {
         {
             declared["model"] = "list".into();
         }
-        if declared["model"] == "process-clock" || declared["model"] == "text" {
-            declared.entry("edition").or_insert(2.into());
-        }
-        let mut ignored = Vec::new();
-        if declared
-            .get("edition")
-            .and_then(Json::as_u64)
-            .is_none_or(|edition| edition < 2)
-        {
-            declared.remove("edition");
-            for name in OPTIONS_OF_EDITION_2 {
-                let option = declared
-                    .remove_entry(name)
-                    .map(|option| Map::from_iter([option]));
-                ignored.extend(
-                    option
-                        .is_some_and(|option| read(option).is_ok())
-                        .then_some(name),
-                );
-            }
-        }
         for (name, value) in declared.clone() {
             read(Map::from_iter([(name.clone(), value)]))
                 .map_err(|why| LibraryError::Adapter(format!("{name}: {why}")))?;
         }
-        let contract = read(declared).and_then(|contract| contract.validate().map(|()| contract));
+        let has_limit = declared.contains_key("max_counter");
+        let mut contract = read(declared).map_err(LibraryError::Adapter)?;
+        if !has_limit {
+            contract.max_counter = contract.model.default_max_counter();
+        }
+        contract.validate().map_err(LibraryError::Adapter)?;
         Ok(Self {
             adapter,
-            contract: contract.map_err(LibraryError::Adapter)?,
+            contract,
             variables,
-            ignored,
             build,
             process: Some(process),
             seed: None,
@@ -164,7 +145,6 @@ impl Host {
                 contract: Contract::default(),
                 build: None,
                 variables: Vec::new(),
-                ignored: Vec::new(),
                 process: Some(process),
                 seed: None,
             },
@@ -207,7 +187,6 @@ impl Host {
             contract: self.contract.clone(),
             build: self.build.clone(),
             variables: Vec::new(),
-            ignored: Vec::new(),
             process: None,
             seed: None,
         };

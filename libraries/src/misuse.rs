@@ -118,7 +118,7 @@ pub(crate) fn require_empty_replicas(
         {
             return Err(LibraryError::Adapter(format!(
                 "a new replica reads as {}, which an earlier one of its name has left; give each its own storage, or delete \
-                 that in close(replica) with edition = 2",
+                 that in close(replica)",
                 excerpt(&used)
             )));
         }

@@ -269,7 +269,6 @@ impl Library {
     /// Like [`Library::clock`], and equality and hashing must agree with the order.
     pub fn hashed_clock<C: Clock + Eq + Hash + 'static>(actors: usize) -> Self {
         let mut contract = Self::clock::<C>(actors).contract;
-        contract.edition = 2;
         contract
             .functions
             .extend(["equal", "hash_of"].map(str::to_owned));
@@ -286,6 +285,9 @@ impl Library {
         contract
             .functions
             .extend(Contract::new(Model::ProcessClock, &[SHOW]).functions);
+        contract
+            .functions
+            .extend(C::RECEIVES.then(|| "receive".to_owned()));
         Self {
             contract,
             dispatch: call_process_clock::<C>,

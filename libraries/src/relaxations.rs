@@ -1,16 +1,21 @@
 //! The options that may permit a finding.
 
+use std::time::Duration;
+
 use crate::contract::{Contexts, Contract, Delivery, Model, Names, Values};
 
 /// The option for clocks whose counters do not count their events.
 pub(crate) const COUNTERS_LEAP: &str = "counters_leap = true";
 
+/// The resolution of a library that ignores milliseconds.
+const SECOND: Duration = Duration::from_secs(1);
+
 impl Contract {
-    /// The same contract with the values that the options of edition 2 have for its model.
+    /// The same contract with the values that its options have for its model.
     fn in_effect(&self) -> Self {
         Self {
             aliasing: Some(self.shares_objects()),
-            local_effect: Some(self.has_local_effect()),
+            local_effect: (!self.may_order_by_time()).then(|| self.has_local_effect()),
             values: Some(self.written_values()),
             detects_concurrency: self.detects_concurrency || self.model != Model::ProcessClock,
             receive_ticks: self.receive_ticks || self.model != Model::ProcessClock,
@@ -18,10 +23,17 @@ impl Contract {
         }
     }
 
+    /// Limits a counter to so many bits.
+    fn limit_counter(&mut self, bits: u32) {
+        if self.model == Model::Counter {
+            self.max_counter = self.max_counter.min((1 << bits) - 1);
+        }
+    }
+
     /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
     pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
         type Relax = fn(&mut Contract);
-        let all: [(&str, Relax); 24] = [
+        let all: [(&str, Relax); 29] = [
             ("aliasing = false", |it| it.aliasing = Some(false)),
             ("values = \"strings\"", |it| {
                 it.values = Some(it.written_values().min(Values::Strings));
@@ -43,6 +55,15 @@ impl Contract {
             }),
             (COUNTERS_LEAP, |it| {
                 it.counters_leap |= it.offers("from_counters");
+            }),
+            ("max_counter = 2147483647", |it| it.limit_counter(31)),
+            ("max_counter = 65535", |it| it.limit_counter(16)),
+            ("max_counter = 32767", |it| it.limit_counter(15)),
+            ("max_counter = 255", |it| it.limit_counter(8)),
+            ("time_resolution_ms = 1000", |it| {
+                if it.may_order_by_time() && it.resolution() < SECOND {
+                    it.time_resolution = Some(SECOND);
+                }
             }),
             ("saves_pending = false", |it| it.saves_pending = false),
             ("exports_pending = false", |it| it.exports_pending = false),

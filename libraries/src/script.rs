@@ -11,6 +11,9 @@ pub(crate) const MAX_STEPS: usize = 512;
 /// The longest run of increments in one step.
 pub(crate) const MAX_RUN: u64 = 300;
 
+/// The largest amount of a counter, and the largest sum of them.
+pub(crate) const MAX_AMOUNT: u64 = i64::MAX.cast_unsigned();
+
 /// From this number on, the `n` of a write of siblings selects an unusual value instead of a new string.
 pub(crate) const FIRST_UNUSUAL_VALUE: u64 = 256;
 
@@ -49,6 +52,7 @@ const VERSION: u32 = 1;
 ///
 /// An edit has `function`, `key`, `n`, `delete` and `widths`. `delete` is the maximum number of characters to delete.
 /// `widths` lists the UTF-8 length of each new character. An edit can delete up to 300 characters and insert up to 300.
+/// The optional `amount` is that of a counter, instead of `n` + 1. With `"shared": true`, a put writes `"v0"` instead of a new value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Script {
@@ -117,12 +121,31 @@ pub(crate) struct Edit {
     pub(crate) delete: usize,
     /// The lengths in UTF-8 of the characters that a splice inserts, or with which a value ends.
     pub(crate) widths: Vec<usize>,
+    /// The amount for a counter, if `n` cannot hold it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) amount: Option<u64>,
+    /// Whether a put writes the value that all such puts share, instead of a new one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) shared: bool,
 }
 
 impl Edit {
+    /// What it adds to a counter, or takes from it.
+    pub(crate) fn amount(&self) -> u64 {
+        self.amount.unwrap_or(self.n + 1)
+    }
+
+    /// Whether an [`Action::Update`] can stand for it.
+    const fn is_plain(&self) -> bool {
+        self.delete == 0 && self.widths.is_empty() && self.amount.is_none() && !self.shared
+    }
+
     fn is_in_range(&self) -> bool {
         self.key < MAX_KEYS
             && self.n < MAX_RUN
+            && self
+                .amount
+                .is_none_or(|amount| (1..=MAX_AMOUNT).contains(&amount))
             && self.delete.max(self.widths.len()) <= MAX_SPLICE
             && self.widths.iter().all(|width| (1..=4).contains(width))
     }
@@ -144,7 +167,7 @@ impl ScriptStep {
     /// The plainest step with these operations.
     pub(crate) fn of_edits(replica: usize, edits: Vec<Edit>) -> Self {
         match &edits[..] {
-            [edit] if edit.delete == 0 && edit.widths.is_empty() => Self {
+            [edit] if edit.is_plain() => Self {
                 replica,
                 key: edit.key,
                 action: Action::Update {
@@ -267,7 +290,7 @@ impl Script {
             {
                 return Err(ScriptError(format!(
                     "steps[{at}] is out of range: a script has up to {MAX_STEPS} steps, {MAX_REPLICAS} replicas and \
-                     {MAX_KEYS} keys, n is below {MAX_RUN}, a step has up to {MAX_EDITS} edits of {MAX_SPLICE} characters \
+                     {MAX_KEYS} keys, n is below {MAX_RUN}, an amount from 1 to {MAX_AMOUNT}, a step has up to {MAX_EDITS} edits of {MAX_SPLICE} characters \
                      with 1 to 4 bytes, and a step refers only to earlier ones"
                 )));
             }
@@ -311,6 +334,35 @@ impl Script {
         let mut names: Vec<&str> = names.collect();
         names.sort_unstable();
         names
+    }
+
+    /// The script with each replica's wall clock moved ahead of all others before its operations. `None` if it sets times itself.
+    pub(crate) fn with_rising_times(&self) -> Option<Self> {
+        let mut steps = Vec::new();
+        let mut positions = Vec::new();
+        for mut step in self.steps.iter().cloned() {
+            if let Some(edit) = step.edits().first() {
+                if edit.function == "set_time" {
+                    return None;
+                }
+                let ahead = Edit {
+                    function: "set_time".to_owned(),
+                    n: 2,
+                    ..Edit::default()
+                };
+                steps.push(ScriptStep::of_edits(step.replica, vec![ahead]));
+            }
+            if let Some(source) = step.source_mut() {
+                *source = positions[*source];
+            }
+            positions.push(steps.len());
+            steps.push(step);
+        }
+        steps.truncate(MAX_STEPS);
+        Some(Self {
+            steps,
+            ..self.clone()
+        })
     }
 
     /// The script with only some steps, and without those that depend on the others.

@@ -225,6 +225,15 @@ fn plainer_edits(edit: &Edit) -> Vec<Edit> {
             all.push(plainer);
         }
     }
+    let amounts = edit.amount.into_iter().flat_map(smaller);
+    all.extend(amounts.map(|amount| Edit {
+        amount: (amount > 0).then_some(amount),
+        ..edit.clone()
+    }));
+    all.extend(edit.shared.then(|| Edit {
+        shared: false,
+        ..edit.clone()
+    }));
     all.extend((0..edit.delete).map(|delete| Edit {
         delete,
         ..edit.clone()

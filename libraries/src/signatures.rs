@@ -46,14 +46,14 @@ const PROCESS_CLOCK: &[Signature] = &[
         "changes the clock by a local event, and returns the event's stamp",
     ),
     (
-        "receive",
-        "clock, stamp",
-        "changes the clock by the receipt of a stamp, and returns that event's stamp, unless receive_ticks is false",
-    ),
-    (
         "compare",
         "a, b",
         "returns \"before\", \"after\", \"equal\" or \"concurrent\" for two stamps; or a signed number, if detects_concurrency is false",
+    ),
+    (
+        "receive",
+        "clock, stamp",
+        "changes the clock by the receipt of a stamp, and returns that event's stamp, unless receive_ticks is false",
     ),
     (
         "set_time",
@@ -253,7 +253,7 @@ impl Model {
     pub(crate) fn signatures(self) -> (Vec<Signature>, usize) {
         let (own, required) = match self {
             Self::Clock => return (CLOCK.to_vec(), 4),
-            Self::ProcessClock => return (PROCESS_CLOCK.to_vec(), 4),
+            Self::ProcessClock => return (PROCESS_CLOCK.to_vec(), 3),
             Self::Siblings => return ([&REPLICA[..1], SIBLINGS, &REPLICA[1..]].concat(), 3),
             Self::Counter => (COUNTER, 3),
             Self::Set => (SET, 3),
@@ -266,17 +266,6 @@ impl Model {
             [&REPLICA[..1], own, REPLICATION, &REPLICA[1..]].concat(),
             required,
         )
-    }
-
-    /// Whether a function of this name is called only from edition 2 on, since an older adapter may have one for another
-    /// purpose.
-    pub(crate) fn needs_edition_2(self, function: &str) -> bool {
-        match self {
-            Self::Clock => matches!(function, "descends" | "equal" | "hash_of"),
-            Self::Siblings => matches!(function, "reconcile" | "clock_of" | "compare"),
-            Self::ProcessClock => false,
-            _ => matches!(function, "transaction" | "version" | "read_at" | "set_time"),
-        }
     }
 
     /// Describes a right function of this name.

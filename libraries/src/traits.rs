@@ -16,7 +16,7 @@ pub struct Operation<'a> {
     pub key: &'a str,
     /// The amount for a counter, or the position of a splice. Otherwise any number, to be taken modulo a length.
     pub n: usize,
-    /// A value that no other operation has.
+    /// A value. Only the puts of a map may share one.
     pub value: &'a str,
     /// The length of what a splice replaces by its value, in [`Contract::unit`].
     pub count: usize,
@@ -50,7 +50,7 @@ pub trait Crdt: Sized + 'static {
     fn diff(&self, other: &Self) -> Self::State {
         unimplemented!("the contract names diff")
     }
-    /// Makes several operations one update. It needs [`Contract::edition`] 2, as do the next two.
+    /// Makes several operations one update.
     fn transaction(&mut self, operations: &[Operation<'_>]) -> Self::Update {
         unimplemented!("the contract names transaction")
     }
@@ -62,7 +62,7 @@ pub trait Crdt: Sized + 'static {
     fn read_at(&mut self, version: &[u8]) -> serde_json::Value {
         unimplemented!("the contract names read_at")
     }
-    /// Sets the wall clock that it reads, as the time since 1970. It needs [`Contract::edition`] 2.
+    /// Sets the wall clock that it reads, as the time since 1970.
     fn set_time(&mut self, time: Duration) {
         unimplemented!("the contract names set_time")
     }
@@ -112,7 +112,7 @@ pub trait SiblingStore: Sized + 'static {
     fn context(&self, key: &str) -> Self::Context {
         unimplemented!("the contract names context")
     }
-    /// Writes a value that supersedes what several contexts cover. It needs [`Contract::edition`] 2, as do the next two.
+    /// Writes a value that supersedes what several contexts cover.
     fn reconcile(&mut self, key: &str, value: &str, contexts: Vec<Self::Context>, client: &str) {
         unimplemented!("the contract names reconcile")
     }
@@ -140,6 +140,9 @@ pub trait ProcessClock: Sized + 'static {
     /// The time of an event.
     type Stamp: Clone + Debug + 'static;
 
+    /// Whether it has [`ProcessClock::receive`]. If not, it is a source of ordered ids, whose stamps must be unique.
+    const RECEIVES: bool = true;
+
     /// The optional methods and the options. By default stamps detect concurrency, and there is no wall clock.
     fn contract() -> Contract {
         Contract::new(Model::ProcessClock, &[])
@@ -149,7 +152,9 @@ pub trait ProcessClock: Sized + 'static {
     /// Adds a local event, and returns its stamp.
     fn tick(&mut self) -> Self::Stamp;
     /// Adds the receipt of a stamp, and returns that event's own. Without [`Contract::receive_ticks`] the result is ignored.
-    fn receive(&mut self, stamp: &Self::Stamp) -> Self::Stamp;
+    fn receive(&mut self, stamp: &Self::Stamp) -> Self::Stamp {
+        unimplemented!("implement receive, or set RECEIVES to false")
+    }
     /// `Less` if the first stamp is before the second, and `None` if they are concurrent.
     fn compare(a: &Self::Stamp, b: &Self::Stamp) -> Option<Ordering>;
     /// Sets the wall clock that it reads.

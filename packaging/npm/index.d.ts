@@ -46,9 +46,9 @@ type Async<T> = T | PromiseLike<T>;
 type Order = "before" | "after" | "equal" | "concurrent";
 
 interface Common {
-  /** Edition 2 has the checks that could accuse an older adapter wrongly. Default 1. */
-  edition?: 1 | 2;
-  /** Whether clocks, stamps and contexts are passed without a copy. Default true in edition 2. */
+  /** @deprecated It is ignored. */
+  edition?: number;
+  /** Whether clocks, stamps and contexts are passed without a copy. Default true. */
   aliasing?: boolean;
   /** The names of nodes and actors. Default "numbered". */
   names?: "numbered" | "any";
@@ -87,7 +87,8 @@ export interface ProcessClockAdapter<Clock = any, Stamp = any> extends Common {
   model: "process-clock";
   new: (node: string) => Async<Clock>;
   tick(clock: Clock): Async<Stamp>;
-  receive(clock: Clock, stamp: Stamp): Async<Stamp | void>;
+  /** Without it, all stamps must differ. */
+  receive?(clock: Clock, stamp: Stamp): Async<Stamp | void>;
   /** A signed number needs `detects_concurrency: false`. */
   compare(a: Stamp, b: Stamp): Async<Order | Uppercase<Order> | Capitalize<Order> | number>;
   set_time?(clock: Clock, ms: number): unknown;
@@ -147,7 +148,7 @@ export interface SiblingsAdapter<Replica = any, State = any, Context = any> exte
   /** The clock of the sibling with this value. It needs `compare`. */
   clock_of?(replica: Replica, key: string, value: string): unknown;
   compare?(a: any, b: any): Async<Order>;
-  /** The values that writes get. Default "strings" in edition 2. */
+  /** The values that writes get. Default "strings". */
   values?: "distinct" | "strings" | "json";
   /** The contexts that writes get. Default "any". */
   contexts?: "any" | "local" | "fresh";
@@ -180,9 +181,9 @@ interface Crdt<Replica, Update, Value> extends Replicated<Replica> {
   time_resolution_ms?: number;
   /** Two wall clocks differ by less than this. */
   max_drift_ms?: number;
-  /** With "distinct", all values are ASCII. Default "strings" in edition 2. */
+  /** With "distinct", all values are ASCII, and none is written twice. Default "strings". */
   values?: "distinct" | "strings";
-  /** Whether an operation acts on its own replica as on a plain collection. Default true in edition 2. */
+  /** Whether an operation acts on its own replica as on a plain collection. Default true. */
   local_effect?: boolean;
   /** Whether a receiver may make updates of its own. */
   writes_on_receive?: boolean;
@@ -198,6 +199,8 @@ export interface CounterAdapter<Replica = any, Update = any> extends Crdt<Replic
   model: "counter";
   increment(replica: Replica, amount: number): Async<Update>;
   decrement?(replica: Replica, amount: number): Async<Update>;
+  /** The largest sum of increments, and of decrements. Default 2^53 - 1. */
+  max_counter?: number;
 }
 
 /** A set of strings. */

@@ -154,11 +154,6 @@ pub(crate) fn start(adapter: &Adapter, observer: &dyn Observer) -> Result<Host, 
         )));
     }
     let host = Host::start(adapter.clone()).map_err(|error| to_failure(adapter, &error))?;
-    for option in &host.ignored {
-        observer.note(&format!(
-            "warning: {file}: {option} is an option only with edition = 2"
-        ));
-    }
     let defaults = serde_json::json!(Contract::default());
     let options = defaults
         .as_object()

@@ -18,6 +18,7 @@ use sibcheck::{
         ProblemKind, SiblingStore,
     },
 };
+use sibcheck_base::random::{Purpose, Random};
 
 pub(crate) fn library_check() -> Check {
     // The reports must not depend on how busy the machine is.
@@ -269,6 +270,8 @@ impl<const TYPE: char, const BUG: char> Crdt for Log<TYPE, BUG> {
             contract.exports_pending,
             contract.saves_pending,
         ) = (policy, BUG == 'x', BUG == 's');
+        // The list ignores positions.
+        contract.local_effect = Some(model != Model::List);
         contract
     }
     fn new(node: &str) -> Self {
@@ -476,10 +479,10 @@ fn clocks_get_many_actors_and_long_runs() {
 #[test]
 fn any_bytes_are_a_script() {
     let inputs = || {
-        (0..=255_u8).map(|step| {
-            (0..step)
-                .map(|at| at.wrapping_mul(at ^ step) >> 1)
-                .collect::<Vec<_>>()
+        (0..1_000).map(|seed| {
+            let mut random = Random::new(seed, Purpose::Operations);
+            let bytes = (0..seed % 256).map(|_| random.below(256).to_le_bytes()[0]);
+            bytes.collect::<Vec<_>>()
         })
     };
     let fuzz = |library: fn() -> Library| {

@@ -192,7 +192,7 @@ impl<const BUG: char> SiblingStore for Register<BUG> {
             "compare",
         ];
         let mut contract = Contract::new(Model::Siblings, &functions);
-        (contract.edition, contract.max_keys) = (2, 1);
+        contract.max_keys = 1;
         contract
     }
     fn new(node: &str) -> Self {

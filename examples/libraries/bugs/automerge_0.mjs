@@ -3,7 +3,6 @@ import A from "automerge";
 
 export default {
   model: "map",
-  edition: 2,
   saves_pending: true,
   new: (node) => ({ doc: A.init(node) }),
   put(box, key, value) {

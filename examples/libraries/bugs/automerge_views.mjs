@@ -6,7 +6,6 @@ const edit = (box, change) => (box.doc = A.change(box.doc, { time: 0 }, (doc) =>
 
 export default {
   model: "map",
-  edition: 2,
   new: (node) => ({ doc: A.clone(base, { actor: node.slice(1).padStart(2, "0") }) }),
   put: (box, key, value) => edit(box, (map) => (map[key] = value)),
   remove: (box, key) => edit(box, (map) => delete map[key]),

@@ -3,7 +3,6 @@
 import crdts
 
 model = "map"
-edition = 2
 
 
 def new(node: str) -> tuple:

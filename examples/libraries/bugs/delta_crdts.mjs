@@ -6,7 +6,6 @@ const byStates = { state: (replica) => replica.state(), merge: (replica, state) 
 const types = {
   ormap: {
     model: "map",
-    edition: 2,
     policy: "add-wins",
     removes_absent: false,
     put: (map, key, value) => map.applySub(key, "mvreg", "write", value),
@@ -15,14 +14,12 @@ const types = {
   },
   rga: {
     model: "list",
-    edition: 2,
     insert: (list, n, value) => list.insertAt(n % (list.value().length + 1), value),
     remove: (list, n) => list.value().length && list.removeAt(n % list.value().length),
     ...byStates,
   },
   aworset: {
     model: "set",
-    edition: 2,
     delivery: "causal",
     add: (set, element) => set.add(element),
     remove: (set, element) => set.remove(element),

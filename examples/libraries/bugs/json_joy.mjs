@@ -13,7 +13,6 @@ function edit(model, change) {
 
 export default {
   model: "list",
-  edition: 2,
   delivery: "causal",
   new: (node) => crdt.Model.fromBinary(base.toBinary()).fork(100000 + Number(node.slice(1))),
   insert: (model, n, value) => edit(model, (text, length) => text.ins(n % (length + 1), value)),

@@ -5,7 +5,6 @@ import list from "../loro.mjs";
 export default {
   ...list,
   model: "opaque",
-  edition: 2,
   operations: ["set"],
   set(doc, n, value) {
     const from = doc.oplogVersion();

@@ -11,7 +11,6 @@ function receive(box, update) {
 
 export default {
   model: "text",
-  edition: 2,
   unit: "utf-16",
   new: (node) => ({ node, bytes: text.save(text.new(node)) }),
   splice: (box, ...rest) => receive(box, text.splice(open(box), ...rest)),

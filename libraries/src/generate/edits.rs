@@ -3,7 +3,7 @@
 use super::Generator;
 use crate::{
     contract::Model,
-    script::{Edit, MAX_EDITS, MAX_SPLICE, ScriptStep},
+    script::{Edit, MAX_AMOUNT, MAX_EDITS, MAX_SPLICE, ScriptStep},
 };
 
 /// The most characters that a splice inserts or deletes, unless it is a long one.
@@ -47,6 +47,16 @@ impl Generator<'_, '_> {
         }
     }
 
+    /// An amount beside a power of two at which a usual form of numbers ends, or beside the counter's limit.
+    fn large_amount(&mut self) -> Option<u64> {
+        let limit = self.contract.max_counter.min(MAX_AMOUNT);
+        let powers = [7, 8, 15, 16, 24, 30, 31, 32, 52, 53, 62].map(|bits| 1 << bits);
+        let mut bounds = Vec::from([limit / 2, limit]);
+        bounds.extend(powers.into_iter().filter(|power| *power < limit));
+        let amount = (self.pick(&bounds)? + 1).checked_sub((self.choose)(3) as u64)?;
+        Some(amount.min(limit).max(1))
+    }
+
     fn operation(&mut self, key: usize) -> Edit {
         let model = self.contract.model;
         let function = self.mutators[(self.choose)(self.mutators.len())];
@@ -58,7 +68,13 @@ impl Generator<'_, '_> {
         if !model.has_entries() {
             edit.n = (self.choose)(self.range) as u64;
         }
-        if model == Model::Text && function == "splice" {
+        if function != "remove" && self.happens(self.extreme) {
+            if model == Model::Map {
+                edit.shared = true;
+            } else {
+                edit.amount = self.large_amount();
+            }
+        } else if model == Model::Text && function == "splice" {
             if self.happens(self.deletions) {
                 edit.delete = self.splice_size();
             }

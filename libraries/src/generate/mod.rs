@@ -11,7 +11,7 @@ use sibcheck_base::random::{Purpose, Random, hash_of_bytes};
 
 use crate::{
     compiled::CompiledScript,
-    contract::{Contract, DEFAULT_MAX_COUNTER, MAX_KEYS, MAX_REPLICAS, Model, Values},
+    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Values},
     models::Compiler,
     script::{Action, Context, FIRST_UNUSUAL_VALUE, MAX_RUN, Script, ScriptStep},
 };
@@ -50,6 +50,8 @@ pub(crate) enum Size {
     UpTo(usize),
     /// As many replicas as the contract allows. Their first updates are concurrent, or form a chain.
     Widest { is_chain: bool },
+    /// A few actors whose clocks have about as many entries as pruning leaves.
+    AtLimit,
     /// The most steps.
     Longest,
     /// A short history of a text, with long insertions and deletions.
@@ -82,6 +84,7 @@ impl Size {
             9 | 19 => Self::Longest,
             _ if run % 24 == 13 && contract.model == Model::Text => Self::Pasted,
             _ if run % 8 == 6 && orders::fits(contract) => Self::Orders,
+            _ if run % 8 == 3 && contract.max_entries.is_some() => Self::AtLimit,
             ..SMALL_RUNS => Self::Small,
             _ => Self::Sparse,
         }
@@ -116,6 +119,8 @@ struct Generator<'a, 'c> {
     mutators: Vec<&'c str>,
     /// How many of four writes are blind, where that is allowed.
     blind: usize,
+    /// How many of four puts share a value, or of four amounts are large.
+    extreme: usize,
     /// How many of four writes have an unusual value.
     unusual: usize,
     /// How many of four updates are transactions.
@@ -142,6 +147,7 @@ pub(crate) fn generate<'c>(
     };
     let (replicas, length) = match class {
         _ if matches!(size, Size::Widest { .. }) => (MAX_REPLICAS, 20 + choose(60)),
+        _ if size == Size::AtLimit => (3, 4 + choose(16)),
         _ if size == Size::Orders => (2 + choose(3), 4 + choose(15)),
         _ if size == Size::Longest => (2 + choose(2), 59 + extra_steps),
         63 if is_any => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
@@ -177,6 +183,11 @@ pub(crate) fn generate<'c>(
             Values::Distinct => 0,
             _ => [0, 0, 2, 4][choose(4)],
         },
+        extreme: match contract.model {
+            Model::Counter => [0, 0, 1, 3][choose(4)],
+            Model::Map if contract.written_values() != Values::Distinct => [0, 0, 2, 4][choose(4)],
+            _ => 0,
+        },
         deletions: match contract.model {
             _ if size == Size::Pasted => 2,
             Model::Text => [0, 1, 2, 2][choose(4)],
@@ -211,6 +222,8 @@ impl Generator<'_, '_> {
         let kinds = self.kinds();
         if let Size::Widest { is_chain } = size {
             self.gather(is_chain, size);
+        } else if size == Size::AtLimit {
+            self.fill_clocks();
         } else if self.replicas > 5 {
             let is_chain = (self.choose)(2) == 1;
             self.gather(is_chain, size);
@@ -312,7 +325,7 @@ impl Generator<'_, '_> {
     /// A number of events just below a declared limit, or below that of a usual form of counters.
     fn many_events(&mut self) -> Option<u64> {
         let limit = self.contract.max_counter;
-        if limit != DEFAULT_MAX_COUNTER && (self.choose)(3) == 0 {
+        if limit != self.contract.model.default_max_counter() && (self.choose)(3) == 0 {
             return limit.checked_sub((self.choose)(8) as u64);
         }
         let mut bounds =
@@ -395,6 +408,20 @@ impl Generator<'_, '_> {
         for replica in (1..self.replicas).rev().take(limit) {
             self.update(replica, 0);
             self.synchronize(if is_chain { replica - 1 } else { 0 }, replica, 0);
+        }
+    }
+
+    /// Gives the replicas a clock of other actors, which is full or lacks up to two entries.
+    fn fill_clocks(&mut self) {
+        let limit = self.contract.max_entries.unwrap_or_default();
+        let entries = limit.min(MAX_REPLICAS).saturating_sub((self.choose)(3));
+        let others = self.replicas..self.contract.max_replicas.min(MAX_REPLICAS);
+        for actor in others.take(entries) {
+            self.update(actor, 0);
+            self.synchronize(0, actor, 0);
+        }
+        for replica in 1..self.replicas {
+            self.synchronize(replica, 0, 0);
         }
     }
 

@@ -133,6 +133,16 @@ public final class SibcheckHost {
                 methods.put(method.getName().equals("create") ? "new" : snakeCase(method.getName()), method);
             }
         }
+        // The type of an amount limits a counter.
+        Method increment = methods.get("increment");
+        if ("counter".equals(contract.get("model")) && increment != null && increment.getParameterCount() > 1) {
+            Class<?> amount = increment.getParameterTypes()[1];
+            if (amount == int.class || amount == Integer.class) {
+                contract.putIfAbsent("max_counter", Integer.MAX_VALUE);
+            } else if (amount == short.class || amount == Short.class) {
+                contract.putIfAbsent("max_counter", Short.MAX_VALUE);
+            }
+        }
         List<String> names = new ArrayList<>(methods.keySet());
         names.add("__show__");
         generator = globalGenerator();

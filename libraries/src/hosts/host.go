@@ -286,6 +286,12 @@ func init() {
 			contract[name] = entry
 		}
 	}
+	// The type of an amount limits a counter.
+	if increment := host.functions["increment"]; host.model == "counter" && contract["max_counter"] == nil && increment.IsValid() && increment.Type().NumIn() > 1 {
+		if amount := _reflect.Zero(increment.Type().In(1)); (amount.CanInt() || amount.CanUint()) && amount.Type().Bits() < 64 {
+			contract["max_counter"] = int64(1)<<(amount.Type().Bits()-1) - 1
+		}
+	}
 	_sort.Strings(names)
 	contract["functions"] = names
 	requests, responses := _json.NewDecoder(_os.Stdin), _json.NewEncoder(_os.NewFile(3, "responses"))

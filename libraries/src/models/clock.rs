@@ -1,4 +1,5 @@
 //! Clocks must compare as the events that they have seen. That implies that `merge` is the least upper bound.
+//! Pruning may cause a false conflict, but must not hide a fresh increment.
 //!
 //! Each step leaves a copy of its clock. If objects are shared, an actor goes on with the object itself, which its peers
 //! get too, and a call must change no other object than its first argument.
@@ -15,7 +16,7 @@ use super::{
     output_of, shared_variable,
 };
 use crate::{
-    assertion::{Assertion, CLOCK_HASH, Law, Prediction, order_word},
+    assertion::{Assertion, CLOCK_HASH, Law, PRUNING, Prediction, order_word},
     compiled::{Argument, Variable},
     contract::MAX_REPLICAS,
     script::{Action, ScriptStep},
@@ -40,6 +41,8 @@ pub(super) struct Clocks {
     seen: BTreeMap<Variable, Events>,
     /// The latest step of each actor.
     latest: BTreeMap<usize, usize>,
+    /// The actor of each clock that an increment has made.
+    incremented: BTreeMap<Variable, usize>,
     /// The steps of which a copy was given to `merge`, in that order.
     shared: Vec<usize>,
     /// The position of the first hash of a clock with these events.
@@ -91,13 +94,14 @@ impl Oracle for Clocks {
             out.snapshot(live_of(actor));
             self.watch(actor, function, out);
         }
+        if matches!(step.action, Action::Update { .. }) {
+            self.incremented.insert(new, actor);
+        }
+        self.compare_with_earlier(new, [old, other], out);
         if !self.is_exact(new, out) {
             // Pruning leaves some entries.
             self.compare(EMPTY, new, out);
-            return Some(());
-        }
-        self.compare_with_earlier(new, [old, other], out);
-        if out.contract.has("hash_of") {
+        } else if out.contract.has("hash_of") {
             let same_as = self.hashes.get(&seen).map(|first| (*first, CLOCK_HASH));
             let result = out.assert(
                 "hash_of",
@@ -144,10 +148,14 @@ impl Clocks {
         for (at, (earlier, seen)) in self.seen.iter().enumerate() {
             let is_input = inputs.contains(earlier);
             let is_near = is_input || at < COMPARED || at + COMPARED >= self.seen.len();
-            if !is_near || !self.is_exact(*earlier, out) {
+            if !is_near {
                 continue;
             }
-            if !out.compiled.is_sparse || self.relations.insert(relation(own, seen, &actors)) {
+            if !self.is_exact(new, out) || !self.is_exact(*earlier, out) {
+                self.compare_pruned(new, *earlier, out);
+                self.compare_pruned(*earlier, new, out);
+            } else if !out.compiled.is_sparse || self.relations.insert(relation(own, seen, &actors))
+            {
                 self.compare(new, *earlier, out);
                 self.compare(*earlier, new, out);
             } else if is_input {
@@ -294,6 +302,36 @@ impl Clocks {
         {
             if self.is_exact(output_of(step), out) {
                 out.assert_unchanged(variable, step, "clock", function);
+            }
+        }
+    }
+
+    /// Compares two clocks of which one may have been pruned, if the first has just got an event that the second lacks.
+    fn compare_pruned(&self, fresh: Variable, other: Variable, out: &mut Emitter<'_>) {
+        let is_unseen = |actor: &usize| self.seen[&other][*actor] < self.seen[&fresh][*actor];
+        if !self.incremented.get(&fresh).is_some_and(is_unseen) {
+            return;
+        }
+        for (function, pair, expected) in [
+            (
+                "compare",
+                [fresh, other],
+                Prediction::Ahead(Ordering::Greater),
+            ),
+            ("compare", [other, fresh], Prediction::Ahead(Ordering::Less)),
+            (
+                "descends",
+                [other, fresh],
+                Prediction::Truth(false, &PRUNING),
+            ),
+            ("equal", [other, fresh], Prediction::Truth(false, &PRUNING)),
+        ] {
+            if out.contract.has(function) {
+                out.assert(
+                    function,
+                    pair.map(Argument::Variable).into(),
+                    expected.into(),
+                );
             }
         }
     }

@@ -17,12 +17,17 @@ const LETTERS: &[u8] = b"abcdefgg h\nij,<&\"\\klmnopqrstuwxyzABCDEFGHIJKLMNOPQRS
 const BLOCKS: [char; 3] = ['é', '中', '🐀'];
 const BLOCK_SIZE: usize = 200;
 
+/// The value that several puts write. No step has this number.
+const SHARED_VALUE: &str = "v0";
+
 /// What an operation does to a counter, a set or a map.
 pub(super) struct Effect {
     pub(super) key: usize,
     /// What it adds to a counter. Negative for a removal, too.
     pub(super) amount: i64,
     pub(super) value: Rc<str>,
+    /// Whether other operations may have the same value.
+    pub(super) is_shared: bool,
 }
 
 /// The operations of one step.
@@ -43,7 +48,7 @@ pub(super) fn key_name(key: usize, contract: &Contract) -> Rc<str> {
     }
 }
 
-/// Gives operations their arguments. Values are new, and few characters repeat.
+/// Gives operations their arguments. Values are new unless they are shared, and few characters repeat.
 #[derive(Default)]
 pub(super) struct Editor {
     /// The number of characters so far with each length.
@@ -77,7 +82,9 @@ impl Editor {
                 .unit
                 .filter(|_| contract.model == Model::Text && edit.function == "splice");
             let mut value = String::new();
-            if !is_negative {
+            if edit.shared {
+                value.push_str(SHARED_VALUE);
+            } else if !is_negative {
                 if unit.is_none() {
                     value.push_str(&name('v', out.step));
                     value.extend((edits.len() > 1).then_some(letter));
@@ -94,7 +101,7 @@ impl Editor {
                 delete: unit.map_or(is_negative.into(), |_| edit.delete),
                 text: value.clone(),
             };
-            let amount = edit.n.cast_signed() + 1;
+            let amount = edit.amount().cast_signed();
             let mut arguments = vec![out.replica(replica)];
             match (contract.model, unit) {
                 (Model::Counter, _) => arguments.push(Argument::value(amount)),
@@ -120,6 +127,7 @@ impl Editor {
                 key: edit.key,
                 amount: if is_negative { -amount } else { amount },
                 value,
+                is_shared: edit.shared,
             });
             all.splices.push(splice);
         }

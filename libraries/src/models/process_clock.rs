@@ -2,7 +2,7 @@
 //!
 //! A cause sorts strictly before its effect (Lamport 1978). A clock that detects concurrency orders nothing else; any
 //! other has to be consistent. The physical part of a stamp is the greatest wall time of its event and its causes
-//! (Kulkarni et al. 2014).
+//! (Kulkarni et al. 2014). A clock without `receive` is a source of ordered ids, so no two of its stamps are equal.
 
 use std::collections::BTreeMap;
 
@@ -150,6 +150,7 @@ impl ProcessClocks {
     }
 
     fn receive(&mut self, replica: usize, source: usize, out: &mut Emitter<'_>) -> Option<()> {
+        out.function("receive")?;
         let theirs = *self.stamps.get(&source)?;
         let clock = self.prepare(replica, out);
         let stamp = if out.contract.shares_objects() {
@@ -262,6 +263,7 @@ impl ProcessClocks {
             None => Prediction::Consistent {
                 inverse: result(b, a),
                 chain: third.and_then(|third| Some([result(a, third)?, result(third, b)?])),
+                are_distinct: !out.contract.has("receive"),
             },
         };
         let at = out.assert(

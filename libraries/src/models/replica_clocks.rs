@@ -8,6 +8,8 @@ use crate::contract::{Contract, MAX_REPLICAS};
 /// What the wall clock of each replica shows, whether or not that exists yet.
 pub(super) struct ReplicaClocks {
     times: [u64; MAX_REPLICAS],
+    /// The greatest time that each has shown.
+    peaks: [u64; MAX_REPLICAS],
     /// The greatest time that any has shown.
     now: u64,
 }
@@ -17,8 +19,19 @@ impl ReplicaClocks {
         let now = contract.present();
         Self {
             times: [now; MAX_REPLICAS],
+            peaks: [now; MAX_REPLICAS],
             now,
         }
+    }
+
+    /// What the clock of a replica shows.
+    pub(super) const fn time(&self, replica: usize) -> u64 {
+        self.times[replica]
+    }
+
+    /// The greatest time that it has shown, to which a library may hold on when the clock goes back.
+    pub(super) fn peak(&self, replica: usize) -> u64 {
+        self.peaks[replica].max(self.times[replica])
     }
 }
 
@@ -47,6 +60,7 @@ impl Emitter<'_> {
                 }
             }
         }
+        self.replica_clocks.peaks[replica] = self.replica_clocks.peak(replica);
         self.replica_clocks.times[replica] = time;
         self.set_time(replica, time);
     }

@@ -12,14 +12,14 @@ use std::collections::BTreeMap;
 use super::{
     Emitter, Oracle,
     edits::{Editor, key_name},
-    entries::KeyHistory,
+    entries::{KeyHistory, Timing},
     output_of,
 };
 use crate::{
     assertion::{Assertion, LOCAL_EFFECT, NO_LOST_UPDATE, Prediction},
     compiled::{Argument, ResultUse},
     contract::{Contract, Delivery, MAX_KEYS, Model, Policy, Values},
-    script::{Action, Edit, ScriptStep},
+    script::{Action, Edit, MAX_AMOUNT, ScriptStep},
     sequence::PlannedRead,
     splice::Splice,
     step_set::StepSet,
@@ -80,6 +80,10 @@ pub(super) struct CrdtOracle {
     versions: BTreeMap<usize, TakenVersion>,
     entries: [KeyHistory; MAX_KEYS],
     editor: Editor,
+    /// The greatest wall time that the author of each operation had shown by then.
+    times: BTreeMap<usize, u64>,
+    /// The sum of all increments, and that of all decrements.
+    sums: [u64; 2],
     /// The number of operations so far.
     operations: usize,
     /// Whether one of them is the adapter's own, whose effect is unknown.
@@ -318,7 +322,38 @@ impl CrdtOracle {
             && has_positions
             && (!needs_presence || is_present())
             && (contract.written_values() != Values::Distinct
-                || edit.widths.iter().all(|width| *width == 1))
+                || !edit.shared && edit.widths.iter().all(|width| *width == 1))
+            && (!edit.shared || contract.model == Model::Map)
+    }
+
+    /// The sums of a counter after some operations, unless they exceed its limit.
+    fn sums_after(&self, edits: &[Edit], contract: &Contract) -> Option<[u64; 2]> {
+        let mut sums = self.sums;
+        for edit in edits.iter().filter(|_| contract.model == Model::Counter) {
+            let sum = &mut sums[usize::from(edit.function == "decrement")];
+            *sum += edit.amount();
+            if *sum > contract.max_counter.min(MAX_AMOUNT) {
+                return None;
+            }
+        }
+        Some(sums)
+    }
+
+    /// Notes the time of an operation that a replica is about to make.
+    fn timing(&mut self, replica: usize, out: &Emitter<'_>) -> Timing {
+        if !out.contract.may_order_by_time() {
+            return Timing::Irrelevant;
+        }
+        let seen = self.bounds(replica).upper;
+        let latest = seen.iter().filter_map(|step| self.times.get(&step)).max();
+        let is_latest = latest < Some(&out.replica_clocks.time(replica));
+        self.times
+            .insert(out.step, out.replica_clocks.peak(replica));
+        if is_latest {
+            Timing::Latest
+        } else {
+            Timing::Late
+        }
     }
 
     /// Makes one operation, or several in a transaction, and reads their replica.
@@ -329,6 +364,8 @@ impl CrdtOracle {
         if !(0..edits.len()).all(|at| self.allows(&edits[at], &edits[..at], past, contract)) {
             return None;
         }
+        self.sums = self.sums_after(edits, contract)?;
+        let timing = self.timing(replica, out);
         let mut operations =
             self.editor
                 .operations(edits, replica, self.latest.get(&replica).copied(), out);
@@ -353,7 +390,7 @@ impl CrdtOracle {
             out.call(function, ResultUse::Discard, arguments);
         }
         for effect in &operations.effects {
-            self.entries[effect.key].record(out.step, past, effect);
+            self.entries[effect.key].record(out.step, past, effect, timing);
         }
         self.operations += edits.len();
         self.has_unknown_effect |= edits

@@ -155,6 +155,7 @@ fn assertion(
 ) -> String {
     let condition = match test {
         Test::Equals => return format!("assert.deepEqual(actual, {expected}, {law:?})"),
+        Test::Among(values) => format!("{values}.includes(actual)"),
         Test::SameAs(_) => return format!("assert.deepEqual(actual, expected, {law:?})"),
         Test::SameOrder(_, [a, b]) => format!(
             "(actual.indexOf({a}) < actual.indexOf({b})) === (expected.indexOf({a}) < expected.indexOf({b}))"

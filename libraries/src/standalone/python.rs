@@ -152,6 +152,7 @@ fn assertion(
 ) -> String {
     let condition = match test {
         Test::Equals => format!("actual == {}", literal(expected)),
+        Test::Among(values) => format!("actual in {values}"),
         Test::SameAs(_) => "actual == expected".to_owned(),
         Test::SameOrder(_, [a, b]) => format!(
             "(actual.index({a}) < actual.index({b})) == (expected.index({a}) < expected.index({b}))"

@@ -35,7 +35,7 @@ fn functions(model: Model) -> Vec<(Signature, bool)> {
     let with_need = |(at, signature): (usize, Signature)| {
         (
             signature,
-            at < required || ["state", "merge", "change"].contains(&signature.0),
+            at < required || ["state", "merge", "receive", "change"].contains(&signature.0),
         )
     };
     all.into_iter().enumerate().map(with_need).collect()
@@ -56,6 +56,10 @@ const fn options(model: Model) -> &'static [(&'static str, &'static str)] {
             ("receive_ticks = false", "if a receipt is no event"),
         ],
         Model::Siblings => &[("whole_state = true", "if a state holds all keys")],
+        Model::Counter => &[
+            ("max_counter = 2147483647", "if it has only 32 bits"),
+            ("delivery = \"causal\"", "if apply refuses early updates"),
+        ],
         Model::Set | Model::Map => &[
             (
                 "policy = \"add-wins\"",
@@ -71,9 +75,9 @@ const fn options(model: Model) -> &'static [(&'static str, &'static str)] {
 fn types(name: &str, model: Model) -> [&'static str; 2] {
     match name {
         "node" | "actor" | "key" | "value" | "text" | "element" | "compare" => ["string", "String"],
-        "n" | "amount" | "at" | "count" => ["int", "int"],
+        "n" | "at" | "count" => ["int", "int"],
         "body" => ["func()", "Runnable"],
-        "ms" | "events" | "physical" | "hash_of" => ["int64", "long"],
+        "amount" | "ms" | "events" | "physical" | "hash_of" => ["int64", "long"],
         "descends" | "equal" => ["bool", "boolean"],
         "counters" => ["map[string]uint64", "Map<String, Long>"],
         "contexts" => ["[]T", "List<T>"],
@@ -99,7 +103,7 @@ fn parameters(list: &str, write: impl Fn(&str) -> String) -> String {
 }
 
 fn go(model: Model) -> String {
-    let mut lines = vec![format!("\"model\": \"{model}\", \"edition\": 2,")];
+    let mut lines = vec![format!("\"model\": \"{model}\",")];
     lines.extend((model == Model::Text).then(|| format!("\"unit\": \"utf-8\", // {UNITS}")));
     lines.extend(
         (model == Model::Opaque).then(|| "\"operations\": []string{\"change\"},".to_owned()),
@@ -138,10 +142,7 @@ fn java(model: Model, class: &str) -> String {
             name + &word[..1].to_uppercase() + &word[1..]
         })
     };
-    let mut lines = vec![
-        format!("public static String model = \"{model}\";"),
-        "public static int edition = 2;".to_owned(),
-    ];
+    let mut lines = vec![format!("public static String model = \"{model}\";")];
     lines.extend(
         (model == Model::Text)
             .then(|| format!("public static String unit = \"utf-16\"; // {UNITS}")),
@@ -191,10 +192,7 @@ impl Language {
         } else {
             ("//", "  ", ",")
         };
-        let mut lines = vec![
-            self.spell(&format!("model = \"{model}\"{end}")),
-            self.spell(&format!("edition = 2{end}")),
-        ];
+        let mut lines = vec![self.spell(&format!("model = \"{model}\"{end}"))];
         if model == Model::Opaque {
             lines.push(self.spell(&format!("operations = [\"change\"]{end}")));
         }

@@ -31,7 +31,7 @@ for line in sys.stdin:
 /// A map whose overwrites may lose to what they replace, by a random tie-break.
 const MAP_IN_PYTHON: &str = r#"
 import random
-model, edition, broken = "map", 2, True
+model, broken = "map", True
 def new(node): return {}
 def put(entries, key, value):
     update = key, (entries.get(key, (0,))[0] + (not broken), random.random(), value)
@@ -45,7 +45,7 @@ const MAP_IN_JAVASCRIPT: &str = r#"
 const broken = true, random = Math.random;
 const apply = (entries, [key, entry]) => { if (!(entries[key]?.[0] >= entry[0])) entries[key] = entry; };
 export default {
-  model: "map", edition: 2, new: () => ({}), apply,
+  model: "map", new: () => ({}), apply,
   put(entries, key, value) {
     const update = [key, [Math.floor(entries[key]?.[0] ?? 0) + !broken + random(), value]];
     apply(entries, update);
@@ -59,7 +59,6 @@ export default {
 const CLOCK_IN_JAVA: &str = r#"
 public class Clock {
     public static String model = "process-clock";
-    public static int edition = 2;
     public static boolean detectsConcurrency = false, broken = true;
     long time;
     public static Clock create(String node) { return new Clock(); }

@@ -7,7 +7,7 @@ use std::{fs, process::Command};
 use crate::support::{CommandOutput, empty_folder, have, path, run_line, with_few_replicas};
 
 const CLOCK: &str = r#"
-model, edition = "clock", 2
+model = "clock"
 new = dict
 def increment(clock, actor): clock[actor] = clock.get(actor, 0) + 1
 def merge(a, b): a.update({actor: counter for actor, counter in b.items() if counter > a.get(actor, 0)})
@@ -61,8 +61,8 @@ fn clocks_keep_their_laws_and_their_objects() {
             ("def hash_of(clock): return str(clock)", 1, "Clock hash"),
             (
                 "edition = 1\ndef hash_of(clock): return str(clock)",
-                0,
-                "hash_of (needs edition = 2)",
+                1,
+                "Clock hash",
             ),
             (changes_second, 1, "merge has changed the clock of step"),
             (
@@ -103,7 +103,7 @@ fn limits_on_actors_are_found() {
         CLOCK,
         &[
             (prunes, 1, "Clock"),
-            (&format!("{prunes}\nmax_entries = 10"), 0, "VALID"),
+            (&format!("{prunes}\nmax_entries = 10"), 1, "Pruned order"),
             ("max_entries = 10", 0, "beyond max_entries"),
             (
                 "max_entries = 10\nown = merge\ndef merge(a, b): own(a, b); return a if len(a) <= 10 else {}",
@@ -227,7 +227,7 @@ fn a_store_keeps_unusual_values_and_reconciles_only_what_it_was_given() {
         &[
             ("values = 'json'", 0, "VALID"),
             (distinct, 1, "values = \"distinct\""),
-            (&format!("{distinct}\nedition = 1"), 0, "VALID"),
+            (&format!("{distinct}\nvalues = 'distinct'"), 0, "VALID"),
             (hides_zero, 0, "VALID"),
             (&format!("{hides_zero}\nvalues = 'json'"), 1, "is missing"),
             (
@@ -261,7 +261,7 @@ fn a_store_keeps_unusual_values_and_reconciles_only_what_it_was_given() {
 }
 
 const PACKED: &str = r#"
-model, edition, detects_concurrency, receive_ticks = "process-clock", 2, False, False
+model, detects_concurrency, receive_ticks = "process-clock", False, False
 def new(node): return {"wall": 0, "last": 0}
 def set_time(c, ms): c["wall"] = ms << 20
 def tick(c): c["last"] = max(c["last"] + 1, c["wall"]); return c["last"]

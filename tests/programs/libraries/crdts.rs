@@ -25,7 +25,7 @@ read = values
 "#;
 
 const MAP: &str = r#"
-model, edition = "map", 2
+model = "map"
 def new(node): return {}
 def put(r, key, value): r[key] = (r.get(key, [0])[0] + 1, value)
 def remove(r, key): r[key] = (r.get(key, [0])[0] + 1, "")
@@ -35,7 +35,7 @@ def merge(r, other): r.update({key: max(entry, r.get(key, entry)) for key, entry
 def transaction(r, body): return body()
 "#;
 
-const BAG: &str = r#"const bag = { model: "opaque", edition: 2, operations: ["add"], new: () => new Set(), read: (r) => r,
+const BAG: &str = r#"const bag = { model: "opaque", operations: ["add"], new: () => new Set(), read: (r) => r,
   add(r, n, value) { r.add(value); }, state: (r) => r, merge(r, other) { other.forEach((item) => r.add(item)); } };
 "#;
 
@@ -65,12 +65,8 @@ fn a_list_keeps_its_elements_and_their_order() {
         "list.py",
         &with_few_replicas(LIST),
         &[
-            ("edition = 2\ndef transaction(r, body): body()", 0, "VALID"),
-            (
-                "edition = 2\ndef read(r): return ''.join(values(r))",
-                0,
-                "VALID",
-            ),
+            ("def transaction(r, body): body()", 0, "VALID"),
+            ("def read(r): return ''.join(values(r))", 0, "VALID"),
             ("model = 'text'", 0, "(model list)"),
             (
                 "def read(r): return [*enumerate(values(r))]",
@@ -78,7 +74,7 @@ fn a_list_keeps_its_elements_and_their_order() {
                 "lost elements",
             ),
             (
-                "def read(r): return ['title', *values(r)]",
+                "local_effect = False\ndef read(r): return ['title', *values(r)]",
                 0,
                 "lost elements",
             ),
@@ -88,7 +84,7 @@ fn a_list_keeps_its_elements_and_their_order() {
                 "lost elements",
             ),
             (
-                "edition = 2\ndef read(r): return [{'value': value} for value in values(r)]",
+                "def read(r): return [{'value': value} for value in values(r)]",
                 0,
                 "lost elements",
             ),
@@ -136,11 +132,11 @@ fn a_list_keeps_its_elements_and_their_order() {
                 1,
                 "Element order",
             ),
-            (prepends, 0, "local effects"),
+            (prepends, 1, "local_effect = False"),
             (
-                &format!("edition = 2\n{prepends}"),
-                1,
-                "local_effect = False",
+                &format!("local_effect = False\n{prepends}"),
+                0,
+                "local effects",
             ),
         ],
     );
@@ -312,12 +308,12 @@ fn javascript_values_and_modules_keep_their_meaning() {
 #[ignore = "long; quick: stored::java_adapters_work"]
 fn go_and_java_make_transactions() {
     let go = r#"package main
-var Adapter = map[string]any{"model": "counter", "edition": 2, "duplicates": false,
+var Adapter = map[string]any{"model": "counter", "duplicates": false,
   "new": func() *int { return new(int) }, "read": func(r *int) int { return *r }, "apply": func(r *int, n int) { *r += n },
   "increment": func(r *int, n int) int { *r += n; return n },
   "transaction": func(r *int, body func()) int { old := *r; body(); return *r - old }}"#;
     let java = r#"public class Sum {
-  public static Object model = "counter", edition = 2, duplicates = false;
+  public static Object model = "counter", duplicates = false;
   public static int[] create() { return new int[1]; }
   public static int read(int[] r) { return r[0]; }
   public static void apply(int[] r, int n) { r[0] += n; }

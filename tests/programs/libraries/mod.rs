@@ -4,5 +4,6 @@ pub(crate) mod adapters;
 mod clocks;
 mod crdts;
 mod hosts;
+mod laws;
 mod projects;
 mod wall_clocks;

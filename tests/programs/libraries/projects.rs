@@ -7,7 +7,7 @@ use std::{fs, path::Path, process::Command};
 use crate::support::{CommandOutput, have, path, project, run_line, sibcheck};
 
 const SET: &str = r#"
-model, edition, max_replicas = "set", 2, 3
+model, max_replicas = "set", 3
 def new(node): return set()
 def add(r, item): r.add(item); return item
 apply, read = add, list
@@ -83,7 +83,7 @@ func (s *Set) Merge(other *Set) {
     let adapter = r#"//go:build ignore
 
 package main
-var Adapter = map[string]any{"model": "set", "edition": 2, "new": func() *Set { return &Set{} },
+var Adapter = map[string]any{"model": "set", "new": func() *Set { return &Set{} },
     "add": (*Set).Add, "read": (*Set).Read, "merge": (*Set).Merge, "state": func(s *Set) *Set { return s }}"#;
     if !have("go") {
         return;

@@ -9,7 +9,7 @@ use crate::{
 
 /// Maps whose last writer wins. With `TIE` as false, each replica keeps what it had first.
 const PYTHON: &str = r#"
-model, edition, time_resolution_ms = "map", 2, 0.001
+model, time_resolution_ms = "map", 0.001
 def new(node): return {"now": 0, "all": {}}
 def set_time(r, ms): r["now"] = ms
 def put(r, key, value): merge(r, {key: (r["now"], value)})
@@ -26,7 +26,7 @@ const merge = (r, other) => Object.entries(other).forEach(([key, [time, value]])
   const old = r.all[key] ?? [0, ""];
   if (time > old[0] || time === old[0] && TIE) r.all[key] = [time, value];
 });
-export default { model: "map", edition: 2, time_resolution_ms: 0.001, new: () => ({ now: 0, all: {} }), merge,
+export default { model: "map", time_resolution_ms: 0.001, new: () => ({ now: 0, all: {} }), merge,
   set_time(r, ms) { r.now = ms; }, put: (r, key, value) => merge(r, { [key]: [r.now, value] }), state: (r) => r.all,
   read: (r) => Object.fromEntries(Object.entries(r.all).map(([key, [, value]]) => [key, value])) };
 "#;
@@ -36,7 +36,7 @@ type entry struct { time float64; value string }
 type replica struct { now float64; all map[string]entry }
 func merge(r *replica, other map[string]entry) {
   for key, e := range other { if old := r.all[key]; e.time > old.time || e.time == old.time && TIE { r.all[key] = e } } }
-var Adapter = map[string]any{"model": "map", "edition": 2, "time_resolution_ms": 0.001, "merge": merge,
+var Adapter = map[string]any{"model": "map", "time_resolution_ms": 0.001, "merge": merge,
   "new": func() *replica { return &replica{0, map[string]entry{}} }, "set_time": func(r *replica, ms float64) { r.now = ms },
   "put": func(r *replica, key, value string) { merge(r, map[string]entry{key: {r.now, value}}) },
   "state": func(r *replica) map[string]entry { return r.all },
@@ -44,7 +44,7 @@ var Adapter = map[string]any{"model": "map", "edition": 2, "time_resolution_ms":
 
 const JAVA: &str = r#"import java.util.*;
 public class Lww {
-  public static Object model = "map", edition = 2, timeResolutionMs = 0.001;
+  public static Object model = "map", timeResolutionMs = 0.001;
   double now; TreeMap<String, Double> times = new TreeMap<>(); TreeMap<String, String> values = new TreeMap<>();
   void offer(String key, double time, String value) {
     double old = times.getOrDefault(key, 0.0);
@@ -80,7 +80,7 @@ fn check_ties(name: &str, languages: usize, seeds: u64) {
                 1 + seed * 100_000
             );
             let folder = adapter_project(name, file, &source.replace("TIE", right));
-            run_line(&folder, &check).expect(0, &["local effects (unless local_effect = true)"]);
+            run_line(&folder, &check).expect(0, &["earlier time (unless local_effect = true)"]);
             let folder = adapter_project(name, file, &source.replace("TIE", wrong));
             let output =
                 run_line(&folder, &check).expect(1, &["Convergence", "show the same time"]);
@@ -162,7 +162,7 @@ fn a_declared_resolution_shows_a_stamp_that_is_cut() {
 #[test]
 fn the_report_names_the_option_for_a_clock_of_lamport_times() {
     let clock = r#"
-model, edition = "clock", 2
+model = "clock"
 def new(): return {}
 def increment(c, actor): return {**c, actor: 1 + max(c.values(), default=0)}
 def merge(a, b): return {actor: max(a.get(actor, 0), b.get(actor, 0)) for actor in {*a, *b}}
