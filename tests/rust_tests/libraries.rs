@@ -419,7 +419,7 @@ fn each_law_fires_and_names_the_option_that_permits_it() {
     assert_found(log::<'m', 'w'>(), log::<'m', ' '>(), "must be present", 3);
     assert_found(log::<'s', 'w'>(), log::<'s', ' '>(), "must be absent", 3);
     for (buggy, words, steps) in [
-        (log::<'l', 'o'>(), "Convergence", 4),
+        (log::<'l', 'o'>(), "the same updates gave two values", 4),
         (log::<'l', 'l'>(), "Save and load", 2),
         (log::<'l', 'd'>(), "by duplicates = false", 3),
         (log::<'l', 'e'>(), "by delivery = \"causal\"", 5),
