@@ -38,11 +38,12 @@ use crate::{
         kept::{PLAN_FILE, original_of, read_kept, read_plan},
         library::{SelectedLibrary, read_script},
         program::SelectedProgram,
+        scenario::is_scenario,
     },
 };
 
 /// The warning for a case that has passed every replay.
-const DOES_NOT_FAIL: &str = "warning: this case does not fail; unless you have fixed the bug already, the case does not guard against it";
+const DOES_NOT_FAIL: &str = "warning: this case does not fail as it did; unless you have fixed the bug already, the case does not guard against it";
 
 /// A case is called unreliable if fewer of its runs fail, apart from repeats of its plan.
 const MIN_FAILURES: u32 = 3;
@@ -260,6 +261,12 @@ fn keep_plan(
             ));
         }
     };
+    let folder = program.map_or_else(|| PLANS_FOLDER.into(), SelectedProgram::plans);
+    if is_scenario(path) {
+        let folder = outside::path(&folder);
+        let remedy = format!("to keep a scenario, copy it into {folder}");
+        return Err(Failure::usage(remedy).in_file(path));
+    }
     let (text, plan) = read_to_keep(path).map_err(|failure| Failure {
         message: failure.message
             + "\nkeep takes a plan or a script; for a recorded history, run sibcheck verify in CI",
@@ -272,7 +279,6 @@ fn keep_plan(
         .transpose()?;
     let violated = plan.violated.map(|violated| violated.0.name());
     let violated = violated.or(plan.setup.violated_pattern.as_ref().map(anomaly_of));
-    let folder = program.map_or_else(|| PLANS_FOLDER.into(), SelectedProgram::plans);
     let has_node_failure = !verdict_of(path)["node_failure"].is_null();
     let label = violated
         .or(has_node_failure.then_some(NODE_FAILURE))

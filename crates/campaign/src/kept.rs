@@ -42,6 +42,17 @@ pub fn invariants(checked: &dyn AnyCheckedHistory) -> Vec<String> {
     names
 }
 
+/// The label of a program that cannot start, which a mark for the failure of a node must not excuse.
+const FAILURE_AT_START: &str = "a failure at the start";
+
+/// Whether a node has failed before the first request or fault.
+fn has_failed_at_start(observed: &ObservedRun) -> bool {
+    let mut faults = observed.run.record.faults.iter();
+    observed.node_failure().is_some()
+        && observed.run.operations().next().is_none()
+        && faults.all(|fault| fault.began.is_none())
+}
+
 /// The identity of a failing run that needs no guess.
 pub fn identity(observed: &ObservedRun) -> Identity {
     let checked = &*observed.run.history;
@@ -53,7 +64,11 @@ pub fn identity(observed: &ObservedRun) -> Identity {
             .log_violation()
             .map(|violation| violation.pattern.to_string());
         causes.push(pattern.unwrap_or_else(|| label.clone()));
-        labels.push(label);
+        labels.push(if has_failed_at_start(observed) {
+            FAILURE_AT_START.to_owned()
+        } else {
+            label
+        });
         // That is how `keep` marks it.
         labels.extend(observed.lacks_recovery().then(|| NODE_FAILURE.to_owned()));
     }
@@ -362,6 +377,15 @@ impl KeptPlan {
         Ok((replay, all.swap_remove(failed.unwrap_or(0))))
     }
 
+    /// Whether a run has the kind of failure that the plan was saved for: a violation, or else any failure once it has begun.
+    fn fails_as_before(&self, KeptRun { plan, observed, .. }: &KeptRun) -> bool {
+        if self.plan.violated.is_some() || self.plan.setup.violated_pattern.is_some() {
+            return observed.is_violation();
+        }
+        let is_empty = plan.operations() == 0 && plan.faults.is_empty();
+        observed.is_finding() && (is_empty || !has_failed_at_start(observed))
+    }
+
     /// Runs the plan several times, and each of the others once, as far as there is time.
     ///
     /// # Errors
@@ -386,7 +410,7 @@ impl KeptPlan {
         let count = |is_plan: bool| {
             let own = all.iter().filter(|run| run.variant.is_none() == is_plan);
             own.fold(Repeats { failed: 0, runs: 0 }, |count, run| Repeats {
-                failed: count.failed + u32::from(run.observed.is_finding()),
+                failed: count.failed + u32::from(self.fails_as_before(run)),
                 runs: count.runs + 1,
             })
         };

@@ -58,3 +58,14 @@ pub struct CaseVerdict {
     /// The trace of a plan's run that violated something; else empty.
     pub trace: Vec<TraceEvent>,
 }
+
+impl CaseVerdict {
+    /// How it counts: a case that is as expected is valid, and one that misses the verdict which it names is violated.
+    pub const fn standing(&self) -> Outcome {
+        match (self.as_expected, &self.expected) {
+            (true, _) => Outcome::Valid,
+            (false, Some(_)) => Outcome::Violated,
+            (false, None) => self.outcome,
+        }
+    }
+}

@@ -66,15 +66,10 @@ impl ReplayResult {
 
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
-        let verdicts = self.cases.iter().map(|(_, result)| {
-            if result.as_expected {
-                Exit::Holds
-            } else if result.expected.is_none() {
-                result.outcome.into()
-            } else {
-                Exit::Violation
-            }
-        });
+        let verdicts = self
+            .cases
+            .iter()
+            .map(|(_, result)| result.standing().into());
         let failures = self.unreadable.iter().map(|(_, failure)| failure.exit);
         verdicts.chain(failures).fold(Exit::Holds, Exit::and)
     }

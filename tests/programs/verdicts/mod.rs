@@ -5,6 +5,7 @@ mod conditional_findings;
 mod default_options;
 mod evidence;
 mod harness_effects;
+mod known_marks;
 mod rust_tests;
 mod shortfalls;
 mod whole_runs;

@@ -37,12 +37,12 @@ pub(super) fn write_replay(
     for (case, result) in cases {
         let run = replayed.runs.get(&case.path);
         out.extend(run.map(|run| &*run.timeline));
-        let (outcome, mark) = match (&result.expected, result.as_expected) {
-            (_, true) => (Outcome::Valid, "ok"),
-            (Some(_), false) => (Outcome::Violated, "FAIL"),
-            (None, false) => (result.outcome, "BAD"),
+        let mark = match (&result.expected, result.as_expected) {
+            (_, true) => "ok",
+            (Some(_), false) => "FAIL",
+            (None, false) => "BAD",
         };
-        let style = color(outcome);
+        let style = color(result.standing());
         let kind = case.kind;
         let path = path(case);
         let found = Outside(&result.found);

@@ -6,7 +6,6 @@ use sibcheck_base::{
     sorting::Order,
 };
 use sibcheck_checkers::Outcome;
-use sibcheck_engine::KeptState;
 use sibcheck_importers::import::Remark;
 use sibcheck_results::{
     HistoryVerdicts, LibraryResult, Report, VerifyResult,
@@ -15,7 +14,7 @@ use sibcheck_results::{
 
 use super::{Section, check, document, library, proof, text, title};
 use crate::{
-    tree::kept_cases,
+    tree::{State, kept_cases},
     writer::{ReportContent, Writer},
 };
 
@@ -55,7 +54,11 @@ impl Writer for HtmlReport {
                     self.sections.push(Section {
                         subject: path(),
                         title: sentence.unwrap_or_else(path),
-                        outcome: Some(result.outcome),
+                        // A proof that was expected is still one of a violation.
+                        outcome: Some(match result.evidence {
+                            Some(_) if result.as_expected => result.outcome,
+                            _ => result.standing(),
+                        }),
                         content,
                     });
                 }
@@ -116,17 +119,21 @@ fn check_sections(report: &Report) -> Vec<Section> {
     for library in &report.libraries {
         add_library(&mut sections, library, report);
     }
-    if report
-        .kept
-        .iter()
-        .any(|case| case.state == KeptState::Fixed)
-    {
-        sections.push(Section {
-            subject: String::new(),
-            title: "A known bug passes now".to_owned(),
-            outcome: None,
-            content: html! {},
-        });
+    // A page must not begin with a pass if a kept case fails the command.
+    let is_pass = |section: &Section| section.outcome == Some(Outcome::Valid);
+    if sections.iter().all(is_pass) {
+        let failing = kept_cases(report)
+            .into_iter()
+            .filter_map(|case| match case.state {
+                State::Checked(outcome) if outcome != Outcome::Valid => Some(Section {
+                    subject: case.name,
+                    title: case.line,
+                    outcome: Some(outcome),
+                    content: html! {},
+                }),
+                _ => None,
+            });
+        sections.splice(..0, failing);
     }
     if let Some(last) = sections.last_mut() {
         let content = html! {

@@ -26,10 +26,7 @@ pub(super) fn suite(replayed: &ReplayResult) -> Suite {
             });
             continue;
         }
-        let state = State::Checked(match (&result.expected, result.outcome) {
-            (None, Outcome::Unknown) => Outcome::Unknown,
-            _ => Outcome::Violated,
-        });
+        let state = State::Checked(result.standing());
         let expected = result.expected.as_ref();
         let expected = expected.map_or_default(|what| format!("; expected: {what}"));
         let found = format!("{}{expected}", result.found);
@@ -48,7 +45,7 @@ pub(super) fn suite(replayed: &ReplayResult) -> Suite {
     }
     for (file, failure) in &replayed.unreadable {
         suite.cases.push(Case::of_failure(path(file), failure));
-        let summary = Case::of_text(path(file), State::Failed, first_line(&failure.message));
+        let summary = Case::quoting(path(file), State::Failed, &failure.message);
         suite.summary.push(summary);
     }
     if as_expected > 0 {
