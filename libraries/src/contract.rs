@@ -165,6 +165,9 @@ pub struct Contract {
     pub max_keys: usize,
     /// The largest counter of a clock, or the largest sum of a counter's increments or decrements.
     pub max_counter: u64,
+    /// The width of the signed integer in which a counter's value wraps around, if it is meant to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wrap_bits: Option<u32>,
     /// Whether clocks, stamps and contexts are passed without a copy; by default they are.
     pub aliasing: Option<bool>,
     /// The values that are written; by default any strings.
@@ -267,6 +270,7 @@ impl Contract {
             max_replicas: MAX_REPLICAS,
             max_keys: MAX_KEYS,
             max_counter: model.default_max_counter(),
+            wrap_bits: None,
             aliasing: None,
             values: None,
             names: Names::Numbered,
@@ -511,6 +515,11 @@ impl Contract {
             (
                 self.policy.is_some() && !matches!(self.model, Model::Set | Model::Map),
                 "policy is for the models set and map; remove it",
+            ),
+            (
+                self.wrap_bits
+                    .is_some_and(|bits| self.model != Model::Counter || !(2..=64).contains(&bits)),
+                "wrap_bits is for the model counter, and is from 2 to 64",
             ),
             (
                 self.max_replicas == 0 || self.max_keys == 0,

@@ -33,7 +33,7 @@ impl Contract {
     /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
     pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
         type Relax = fn(&mut Contract);
-        let all: [(&str, Relax); 29] = [
+        let all: [(&str, Relax); 30] = [
             ("aliasing = false", |it| it.aliasing = Some(false)),
             ("values = \"strings\"", |it| {
                 it.values = Some(it.written_values().min(Values::Strings));
@@ -55,6 +55,9 @@ impl Contract {
             }),
             (COUNTERS_LEAP, |it| {
                 it.counters_leap |= it.offers("from_counters");
+            }),
+            ("wrap_bits = 32", |it| {
+                it.wrap_bits = it.wrap_bits.or((it.model == Model::Counter).then_some(32));
             }),
             ("max_counter = 2147483647", |it| it.limit_counter(31)),
             ("max_counter = 65535", |it| it.limit_counter(16)),

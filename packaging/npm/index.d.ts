@@ -201,6 +201,8 @@ export interface CounterAdapter<Replica = any, Update = any> extends Crdt<Replic
   decrement?(replica: Replica, amount: number): Async<Update>;
   /** The largest sum of increments, and of decrements. Default 2^53 - 1. */
   max_counter?: number;
+  /** The value wraps around as a signed integer of this many bits. */
+  wrap_bits?: number;
 }
 
 /** A set of strings. */

@@ -449,12 +449,9 @@ impl CrdtOracle {
         let contract = out.contract;
         let is_certain = !contract.writes_on_receive;
         if contract.model == Model::Counter && is_certain {
-            return Some(Prediction::Count(
-                updates
-                    .iter()
-                    .map(|update| self.updates[&update].amount)
-                    .sum(),
-            ));
+            let amounts = updates.iter().map(|update| self.updates[&update].amount);
+            let unused = i64::BITS - contract.wrap_bits.unwrap_or(i64::BITS);
+            return Some(Prediction::Count(amounts.sum::<i64>() << unused >> unused));
         }
         if !contract.model.has_entries()
             || contract.policy.is_none() && !contract.has_local_effect()

@@ -239,6 +239,16 @@ fn the_limit_of_a_counter_is_named_and_kept() {
 }
 
 #[test]
+fn a_counter_may_be_meant_to_wrap_around() {
+    let wrapping = PYTHON[1].replace("return r[0]", "return (r[0] + 2**31) % 2**32 - 2**31");
+    let correct = wrapping.replace("BUG", "False");
+    check_python("wraps", &correct, 1, &["by wrap_bits = 32"]);
+    check_python("wraps", &(correct + "wrap_bits = 32"), 0, &[]);
+    let diverging = wrapping.replace("BUG", "True") + "wrap_bits = 32";
+    check_python("wraps", &diverging, 1, &["2147483648"]);
+}
+
+#[test]
 fn full_clocks_are_compared() {
     let overlapping = "def descends(a, b):\n    is_full = len(a) == len(b) == 3 and len(a | b) == 4\n    \
                        return all(a.get(name, n if is_full else 0) >= n for name, n in b.items())";
