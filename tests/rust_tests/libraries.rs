@@ -424,7 +424,7 @@ fn each_law_fires_and_names_the_option_that_permits_it() {
         (log::<'l', 'd'>(), "by duplicates = false", 3),
         (log::<'l', 'e'>(), "by delivery = \"causal\"", 5),
         (log::<'l', 'x'>(), "by exports_pending = false", 6),
-        (log::<'l', 's'>(), "by saves_pending = false", 6),
+        (log::<'l', 's'>(), "by saves_pending = false", 7),
     ] {
         assert_found(buggy, log::<'l', ' '>(), words, steps);
     }

@@ -210,7 +210,13 @@ fn small_files_are_checked_as_their_options_say() {
             1,
             r#"testcase name="G1a""#,
         ),
-        (&zero, "--claim serializable", 1, "garbage-read"),
+        (
+            &zero,
+            "--claim serializable --initial nil",
+            1,
+            "garbage-read",
+        ),
+        (&zero, "--claim serializable", 1, "internal"),
         (&zero, "--claim serializable --initial 0", 1, "internal"),
         (
             &zero,

@@ -104,7 +104,7 @@ pub(super) fn violated(history: &CollectionHistory, promise: Promise) -> BTreeSe
 }
 
 /// Smallest histories that break an invariant, and for each a near miss that does not.
-const CONTROLS: [(Model, Invariant, &str, &str); 31] = [
+const CONTROLS: [(Model, Invariant, &str, &str); 32] = [
     (
         Model::Echo,
         Invariant::NoThinAir,
@@ -116,6 +116,12 @@ const CONTROLS: [(Model, Invariant, &str, &str); 31] = [
         Invariant::UniqueIds,
         "1-2 n1 generate = 7\n3-4 n2 generate = 7",
         "1-2 n1 generate = 7\n3-4 n2 generate = \"7\"",
+    ),
+    (
+        Model::UniqueIds,
+        Invariant::Linearizability,
+        "1-2 n1 generate = 8\n3-4 n2 generate = 7",
+        "1-3 n1 generate = 8\n2-4 n2 generate = 7\n5-6 n1 generate = 9",
     ),
     (
         Model::GSet,
@@ -309,7 +315,11 @@ const CONTROLS: [(Model, Invariant, &str, &str); 31] = [
 
 /// Whether only a stronger claim promises this.
 fn is_beyond(model: Model, invariant: Invariant) -> bool {
-    let beyond = [Invariant::RegularReads, Invariant::ReplicaMonotonicity];
+    let beyond = [
+        Invariant::RegularReads,
+        Invariant::ReplicaMonotonicity,
+        Invariant::Linearizability,
+    ];
     beyond.contains(&invariant)
         || (model, invariant) == (Model::Queue, Invariant::NoRepeatedElement)
 }
@@ -320,6 +330,7 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
         let least = Promise {
             claim: match invariant {
                 Invariant::ReplicaMonotonicity => Claim::Eventual,
+                Invariant::Linearizability => Claim::Linearizable,
                 _ if is_beyond(model, invariant) => Claim::Quorum,
                 _ => Claim::Eventual,
             },
@@ -328,9 +339,11 @@ fn each_invariant_is_broken_by_a_smallest_history_and_kept_by_a_near_miss() {
         let found = violated(&history(model, broken), least);
         assert_eq!(found, BTreeSet::from([invariant]), "{model}:\n{broken}");
         let kept = history(model, kept);
-        let verdict = check_any(&kept, BOTH).to_json();
+        let is_linearizable = least.claim == Claim::Linearizable;
+        let most = if is_linearizable { least } else { BOTH };
+        let verdict = check_any(&kept, most).to_json();
         assert_eq!(
-            violated(&kept, BOTH),
+            violated(&kept, most),
             BTreeSet::new(),
             "{model}: {:#?}",
             kept.operations
