@@ -253,7 +253,7 @@ pub enum ImportError {
     Line(#[from] LineError),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. Say what it means, as in --function put=NAME, get=NAME, cas=NAME, setnx=NAME (a put if absent), acquire=NAME or contains=NAME, or choose a --model, such as mutex, counter, set or stream; docs/reference/foreign-formats.md and docs/models/sequential.md list the functions"
+        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. Say what it means, as in --function put=NAME, get=NAME, cas=NAME, setnx=NAME (a put if absent), acquire=NAME, contains=NAME or generate=NAME (an id or a timestamp), or choose a --model, such as mutex, counter, set or stream; docs/reference/foreign-formats.md and docs/models/sequential.md list the functions"
     )]
     OtherObject {
         /// The line, from 1.
