@@ -1,6 +1,9 @@
-//! Claims about order: ids that rise, and sequential registers.
+//! Claims about order: ids that rise, sequential registers, and long serializable histories.
 
 use std::fmt::Write;
+
+use serde_json::json;
+use sibcheck_base::random::{Purpose, Random};
 
 use crate::support::histories::{edn, verify};
 
@@ -65,6 +68,12 @@ fn sequential_registers_may_lag_but_keep_one_order() {
     verify("back", &reads(2, 1), "--claim sequential").expect(1, &["claim sequential"]);
     let repeated = edn("2 write :value 1 > :ok :value 1") + &reads(2, 1);
     verify("repeated", &repeated, "--claim sequential").expect(0, &[]);
+    let later = reads(2, 1) + &edn("2 write :value 1 > :ok :value 1");
+    verify("later", &later, "--claim sequential").expect(0, &[]);
+    let never = reads(2, 1) + &edn("2 write :value 2 > :ok :value 2");
+    verify("other", &never, "--claim sequential").expect(0, &[]);
+    let own = edn("0 write :value 2 > :ok :value 2; 0 read :value nil > :ok :value 1");
+    verify("own", &(reads(1, 2) + &own), "--claim sequential").expect(1, &[]);
 }
 
 #[test]
@@ -76,4 +85,24 @@ fn sequential_consistency_spans_keys() {
     );
     verify("keys", &text, "--claim causal").expect(0, &[]);
     verify("keys", &text, "--claim sequential").expect(1, &[]);
+}
+
+#[test]
+fn a_weaker_level_is_decided_by_the_order_in_which_a_history_ran() {
+    let mut random = Random::new(1, Purpose::Operations);
+    let mut latest = [None; 4];
+    let mut text = String::new();
+    for value in 0..20_000 {
+        let (client, read) = (random.below(5), random.below(4));
+        let written = (read + 1 + random.below(3)) % 4;
+        let place = |key| usize::try_from(key).unwrap();
+        for (kind, seen) in [("invoke", None), ("ok", latest[place(read)])] {
+            let steps = json!([["r", read, seen], ["w", written, value]]);
+            let event = json!({"process": client, "type": kind, "f": "txn", "value": steps});
+            let _ = writeln!(text, "{event}");
+        }
+        latest[place(written)] = Some(value);
+    }
+    let flags = "--claim serializable --budget-steps 5000000";
+    verify("serial", &text, flags).expect(0, &["VALID (claim serializable)"]);
 }

@@ -115,6 +115,11 @@ impl Level {
         })
     }
 
+    /// The same under another order, but with its own name.
+    pub(super) const fn with_order(self, order: Order) -> Self {
+        Self { order, ..self }
+    }
+
     /// The name on the command line and in reports.
     pub const fn name(self) -> &'static str {
         self.name

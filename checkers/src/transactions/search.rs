@@ -65,7 +65,7 @@ struct VersionOrderSearch<'s, 'h> {
 }
 
 /// The number of blocks in the smallest window.
-const WINDOW: usize = 2_048;
+pub(super) const WINDOW: usize = 2_048;
 
 const FORWARD: usize = 0;
 const BACKWARD: usize = 1;

@@ -18,6 +18,9 @@ use crate::{
 /// The violations that a stage found, or why it could not decide.
 type StageResult = Result<Vec<Violation<Transaction>>, Reason>;
 
+/// The budget of a search in a stricter order than a level demands.
+const STEPS_PER_TRANSACTION: u64 = 500;
+
 /// What all levels of a history have in common.
 pub(super) struct Checker<'h> {
     pub(super) index: Index<'h>,
@@ -116,7 +119,7 @@ impl<'h> Checker<'h> {
         if violations.is_empty()
             || level == Level::STRICT_SERIALIZABLE && violations.iter().all(is_of_final_reads)
         {
-            let cycle = self.find_cycle(level);
+            let cycle = self.find_cycle(level, self.max_steps);
             if violations.is_empty() || cycle.as_ref().is_ok_and(|cycle| !cycle.is_empty()) {
                 violations = cycle?;
             }
@@ -137,7 +140,7 @@ impl<'h> Checker<'h> {
     }
 
     /// The stages that need a graph.
-    fn find_cycle(&self, level: Level) -> StageResult {
+    fn find_cycle(&self, level: Level, max_steps: u64) -> StageResult {
         let index = &self.index;
         let cycle = |edges| {
             Ok(vec![violation(
@@ -195,18 +198,28 @@ impl<'h> Checker<'h> {
         {
             return Ok(Vec::new());
         }
-        match search::cycle(
-            index,
-            &graph.view(is_split, |_| true),
-            &blocks,
-            self.max_steps,
-        ) {
+        if blocks.open.len() > search::WINDOW && self.holds_in_stricter_order(level, max_steps) {
+            return Ok(Vec::new());
+        }
+        match search::cycle(index, &graph.view(is_split, |_| true), &blocks, max_steps) {
             Ok(None) => Ok(Vec::new()),
             Ok(Some(edges)) => cycle(edges),
-            Err(search::OutOfSteps) => Err(Reason::Steps {
-                steps: self.max_steps,
-            }),
+            Err(search::OutOfSteps) => Err(Reason::Steps { steps: max_steps }),
         }
+    }
+
+    /// Whether a short search finds an order that also respects real time or sessions. Most stores keep these without a promise,
+    /// and they leave far fewer orders to try.
+    fn holds_in_stricter_order(&self, level: Level, max_steps: u64) -> bool {
+        // The search in the order of sessions tries real time itself.
+        let order = match level.order {
+            Order::None => Order::Session,
+            Order::Session if self.index.history.tables.has_real_time => Order::RealTime,
+            Order::Session | Order::RealTime => return false,
+        };
+        let steps = max_steps.min(STEPS_PER_TRANSACTION * u64::from(self.index.len()));
+        let found = self.find_cycle(level.with_order(order), steps);
+        found.is_ok_and(|violations| violations.is_empty())
     }
 
     /// A cycle that a weaker rule than that of a level forces.
