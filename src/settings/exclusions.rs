@@ -201,10 +201,14 @@ impl<'a> PlanScope<'a> {
         } else if !self.has_shared_state() {
             (DoesNotApply, "the nodes have no state to share".to_owned())
         } else if self.shape.time == Time::Lockstep && self.options.recovers != Some(false) {
-            (
-                NotTested,
-                "no timer fires in lockstep; to test it: --time virtual".to_owned(),
-            )
+            let mut programs = self.program.iter();
+            let why = if programs.any(|(program, _)| program.subject.real_time_because().is_some())
+            {
+                "it needs virtual time, in which the nodes never became idle"
+            } else {
+                "no timer fires in lockstep; to test it: --time virtual"
+            };
+            (NotTested, why.to_owned())
         } else {
             (NotRequested, "to test it: --recovers".to_owned())
         }

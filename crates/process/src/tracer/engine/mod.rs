@@ -16,7 +16,7 @@
 //! | `thread.rs` | a thread is running, ready, held until a time, or blocked on something |
 //! | `scheduling.rs` | who runs next; `preemption.rs` holds a thread during bursts |
 //! | `wakeups.rs` | which blocked threads may have woken; where it cannot tell, `running/traced.rs` scans `/proc` |
-//! | `time.rs` | how time passes, and what is due; `polling.rs` lets it pass for threads that never block |
+//! | `time.rs` | how time passes, and what is due; `polling.rs` and `watchers.rs` let it pass for threads that never block |
 //! | `vdso.rs` | a shared page, from which programs read the clock without a stop |
 //! | `processor/` | registers and machine code, in one module for each processor |
 //! | `log.rs` | a line for each decision |
@@ -48,6 +48,7 @@ mod timeout;
 mod timers;
 mod vdso;
 mod wakeups;
+mod watchers;
 mod work;
 
 use std::{
@@ -89,6 +90,7 @@ use time::ClockReads;
 use timers::Timers;
 use vdso::ClockPage;
 use wakeups::Wakeups;
+use watchers::Watchers;
 use work::Work;
 
 /// The name for 32-bit syscalls in reports: none of them is simulated.
@@ -123,6 +125,7 @@ pub(crate) struct Tracer {
     preemptions: Preemptions,
     work: Work,
     pollers: Pollers,
+    watchers: Watchers,
     wakeups: Wakeups,
     futexes: Futexes,
 
@@ -191,6 +194,7 @@ impl Tracer {
             preemptions: Preemptions::new(tracing),
             work: Work::new(tracing, stderr_file)?,
             pollers: Pollers::default(),
+            watchers: Watchers::default(),
             wakeups: Wakeups::new(rules.strict_turns),
             futexes: Futexes::default(),
             now: 0,
@@ -340,6 +344,8 @@ impl Tracer {
         let timeout_of = |tid| self.threads.get(&tid)?.timeout();
         self.pollers
             .on_idle(inputs, outputs, &self.clock, timeout_of);
+        let is_held = |tid| matches!(self.threads.state(tid), Some(ThreadState::Held(_)));
+        self.watchers.on_idle(inputs > 0, is_held);
         self.reset_clock_reads(outputs > 0);
         self.work.on_idle();
         if self.sockets.take_overflow() {

@@ -188,6 +188,17 @@ impl Tracer {
         }
     }
 
+    /// Until when a thread's read of the clock is held, if that thread only watches the clock.
+    pub(super) fn end_of_watch(&mut self, tid: i32, registers: &Registers) -> Option<RunTimeNs> {
+        let site = (tid, registers.stack_pointer());
+        let reads = self.clock_reads.by_site.get(&site);
+        let is_frequent = reads.is_some_and(|reads| *reads > MAX_CLOCK_READS);
+        if is_frequent && self.clock_reads.steps.are_many() {
+            self.watchers.add(site);
+        }
+        Some(self.now + self.watchers.on_read(site, is_frequent)?)
+    }
+
     /// Returns the clock's value for a thread that reads it, and enforces the limits on reads.
     pub(super) fn read_clock(&mut self, tid: i32, registers: &Registers, kind: ClockKind) -> u64 {
         self.record_clock_use(kind);

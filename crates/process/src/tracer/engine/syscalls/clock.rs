@@ -61,6 +61,9 @@ fn read(
     kind: ClockKind,
     respond: impl FnOnce(u64) -> nix::Result<u64>,
 ) -> Decision {
+    if let Some(until) = tracer.end_of_watch(call.tid, &call.registers) {
+        return Ok(EntryAction::Hold(until));
+    }
     let before = tracer.now;
     let ns = tracer.read_clock(call.tid, &call.registers, kind);
     let result = respond(ns).map_or_else(failure, u64::cast_signed);
