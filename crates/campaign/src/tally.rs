@@ -213,6 +213,7 @@ impl Tally {
         run: &CheckedRun,
         is_wanted: fn(FaultName) -> bool,
     ) {
+        let mut partitions = Vec::new();
         for (fault, effects) in plan.faults.iter().zip(&run.record.faults) {
             if !is_wanted(fault.what.name()) {
                 continue;
@@ -226,17 +227,10 @@ impl Tally {
             count.exercised += 1;
             count.affected += affected;
             if let (FaultName::Partition, Some(began)) = (fault.what.name(), effects.began) {
-                let ended = effects.ended.unwrap_or(run.record.healed);
-                let in_flight = |operation: &OperationSummary<'_>| {
-                    let completed = operation.completed;
-                    operation.is_write
-                        && operation.invoked <= ended.0
-                        && completed.is_none_or(|completed| completed >= began.0)
-                };
-                let planned = run.operations().take(run.record.planned);
-                self.writes_during_partition += planned.filter(in_flight).count() as u64;
+                partitions.push((began.0, effects.ended.unwrap_or(run.record.healed).0));
             }
         }
+        self.writes_during_partition += writes_during(&partitions, run);
     }
 
     /// Adds the statistics of other runs.
@@ -266,4 +260,21 @@ impl Tally {
         add_counts(&mut self.unknown, &other.unknown);
         self.shortfalls.extend(other.shortfalls.iter().cloned());
     }
+}
+
+/// The number of a plan's writes that were in flight during each of these times, summed up.
+fn writes_during(times: &[(u64, u64)], run: &CheckedRun) -> u64 {
+    if times.is_empty() {
+        return 0;
+    }
+    let (mut begins, mut ends): (Vec<u64>, Vec<u64>) = times.iter().copied().unzip();
+    begins.sort_unstable();
+    ends.sort_unstable();
+    let overlapping = |write: OperationSummary<'_>| {
+        let completed = write.completed.unwrap_or(u64::MAX);
+        let begun = begins.partition_point(|began| *began <= completed);
+        begun.saturating_sub(ends.partition_point(|ended| *ended < write.invoked)) as u64
+    };
+    let planned = run.operations().take(run.record.planned);
+    planned.filter(|op| op.is_write).map(overlapping).sum()
 }

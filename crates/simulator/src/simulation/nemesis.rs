@@ -10,7 +10,7 @@
 //! a fault was active. Messages therefore carry the *epoch* in which they were sent. A new epoch begins whenever a
 //! fault begins or ends, so a fault is active either throughout an epoch or not at all.
 //!
-//! Each effect costs O(faults); without effects there is no cost.
+//! Each effect costs O(active faults); without effects there is no cost.
 
 use sibcheck_base::time::Nanos;
 
@@ -76,17 +76,15 @@ pub(super) struct Nemesis {
     faults: Vec<TrackedFault>,
     /// The current epoch.
     epoch: Epoch,
+    /// For each epoch so far, the positions of the faults that are active in it, in ascending order.
+    active: Vec<Vec<usize>>,
 }
 
 #[derive(Debug)]
 struct TrackedFault {
     fault: Fault,
-    /// The first epoch in which it is active, and the first in which it is no longer.
-    active: std::ops::Range<Epoch>,
     record: FaultEffects,
 }
-
-const NEVER: Epoch = Epoch(u32::MAX);
 
 impl Nemesis {
     /// The faults of a plan, none of them active yet.
@@ -94,6 +92,7 @@ impl Nemesis {
         let mut nemesis = Self {
             faults: Vec::with_capacity(faults.len()),
             epoch: Epoch::default(),
+            active: vec![Vec::new()],
         };
         for fault in faults {
             nemesis.add(fault.clone());
@@ -105,7 +104,6 @@ impl Nemesis {
     pub(super) fn add(&mut self, fault: Fault) -> usize {
         self.faults.push(TrackedFault {
             fault,
-            active: NEVER..NEVER,
             record: FaultEffects::default(),
         });
         self.faults.len() - 1
@@ -116,15 +114,24 @@ impl Nemesis {
         self.epoch
     }
 
-    /// The positions of the faults that are active. O(faults).
+    /// The positions of the faults that are active.
     pub(super) fn active(&self) -> impl Iterator<Item = usize> {
-        let active = |(index, tracked): (usize, &TrackedFault)| {
-            tracked.active.contains(&self.epoch).then_some(index)
-        };
-        self.faults.iter().enumerate().filter_map(active)
+        self.active[self.epoch.0 as usize].iter().copied()
     }
 
-    /// The positions of the active faults of the kinds that can target a leader. O(faults).
+    /// Visits the faults that are active in an epoch.
+    fn for_each_active(
+        &mut self,
+        epoch: Epoch,
+        mut visit: impl FnMut(&FaultKind, &mut FaultEffects),
+    ) {
+        for index in &self.active[epoch.0 as usize] {
+            let TrackedFault { fault, record } = &mut self.faults[*index];
+            visit(&fault.what, record);
+        }
+    }
+
+    /// The positions of the active faults of the kinds that can target a leader.
     pub(super) fn active_leader_capable(&self) -> impl Iterator<Item = usize> {
         self.active()
             .filter(|index| self.faults[*index].fault.what.name().is_of_leaders())
@@ -165,26 +172,29 @@ impl Nemesis {
         self.faults.iter().map(|tracked| &tracked.fault)
     }
 
-    /// Begins or ends a fault, and returns it; `None` when it was already in that state. O(1).
+    /// Begins or ends a fault, and returns it; `None` when it was already in that state. O(active faults).
     pub(super) fn switch(&mut self, index: usize, begins: bool, now: Nanos) -> Option<&FaultKind> {
         let tracked = &mut self.faults[index];
-        if tracked.active.contains(&self.epoch) == begins {
-            return None;
+        let mut active = self.active[self.epoch.0 as usize].clone();
+        match (active.binary_search(&index), begins) {
+            (Err(at), true) => {
+                active.insert(at, index);
+                tracked.record.began = Some(now);
+            }
+            (Ok(at), false) => {
+                active.remove(at);
+                tracked.record.ended = Some(now);
+            }
+            _ => return None,
         }
+        self.active.push(active);
         self.epoch.0 += 1;
-        if begins {
-            tracked.active = self.epoch..NEVER;
-            tracked.record.began = Some(now);
-        } else {
-            tracked.active.end = self.epoch;
-            tracked.record.ended = Some(now);
-        }
         Some(&tracked.fault.what)
     }
 
     /// Records that a fault that was already active has now killed its node. Returns how the node dies.
     pub(super) fn note_crash(&mut self, index: usize, now: Nanos) -> Option<Death> {
-        let TrackedFault { fault, record, .. } = &mut self.faults[index];
+        let TrackedFault { fault, record } = &mut self.faults[index];
         record.began = Some(now);
         record.reached_crash_point = true;
         fault.what.death()
@@ -210,26 +220,20 @@ impl Nemesis {
     }
 
     /// Attributes an effect on `count` messages to the faults that were active in `epoch` and could have caused it.
-    /// O(faults).
     pub(super) fn attribute(
         &mut self,
         epoch: Epoch,
         (message, count): (AffectedMessage, u64),
         could_cause: impl Fn(&FaultKind) -> bool,
     ) {
-        for TrackedFault {
-            fault,
-            active,
-            record,
-        } in &mut self.faults
-        {
-            if active.contains(&epoch) && could_cause(&fault.what) {
+        self.for_each_active(epoch, |what, record| {
+            if could_cause(what) {
                 record.messages += count;
                 if record.first.len() < FaultEffects::MAX_FIRST_MESSAGES {
                     record.first.push(message);
                 }
             }
-        }
+        });
     }
 
     /// Whether a fault has affected a message. O(1).
@@ -244,26 +248,21 @@ impl Nemesis {
         record.first.push(message);
     }
 
-    /// Attributes unsynced data that a node lost to the active faults of this kind that killed it. O(faults).
+    /// Attributes unsynced data that a node lost to the active faults of this kind that killed it.
     pub(super) fn attribute_unsynced(&mut self, node: u32, by: FaultName, records: u64) {
-        for tracked in &mut self.faults {
-            let what = &tracked.fault.what;
-            let kills = what.name() == by && what.takes_down(Address::Node(node));
-            if tracked.active.contains(&self.epoch) && kills {
-                *tracked.record.unsynced.get_or_insert(0) += records;
+        self.for_each_active(self.epoch, |what, record| {
+            if what.name() == by && what.takes_down(Address::Node(node)) {
+                *record.unsynced.get_or_insert(0) += records;
             }
-        }
+        });
     }
 
-    /// Attributes a node's use of its clock to the faults that skew it. O(faults).
+    /// Attributes a node's use of its clock to the faults that skew it.
     pub(super) fn attribute_clock_use(&mut self, used_by: u32) {
-        for tracked in &mut self.faults {
-            let wrong = matches!(tracked.fault.what, FaultKind::Clock { node, jump_ns, drift_ppm }
-                    if node == used_by && (jump_ns, drift_ppm) != (0, 0));
-            if wrong && tracked.active.contains(&self.epoch) {
-                tracked.record.clock_used = true;
-            }
-        }
+        self.for_each_active(self.epoch, |what, record| {
+            record.clock_used |= matches!(*what, FaultKind::Clock { node, jump_ns, drift_ppm }
+                if node == used_by && (jump_ns, drift_ppm) != (0, 0));
+        });
     }
 
     /// The effects of each fault, by its position in the plan.
