@@ -190,6 +190,17 @@ impl CheckedRun {
                 .is_some_and(|violated| self.has_tested(violated.0))
     }
 
+    /// Removes from its plan the steps that it has not begun.
+    pub(crate) fn keep_begun_steps(&self, plan: &mut Plan) {
+        let mut reached = vec![0; plan.clients.len()];
+        for (client, step) in &self.record.steps {
+            reached[*client] = step + 1;
+        }
+        for (steps, reached) in plan.clients.iter_mut().zip(reached) {
+            steps.truncate(reached);
+        }
+    }
+
     /// The lines of its plan, if that is a scenario.
     pub fn scenario(&self, plan: &Plan) -> Option<String> {
         text_of(plan, self.history.metadata().nodes)

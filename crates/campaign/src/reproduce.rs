@@ -212,7 +212,13 @@ pub fn reproduce_and_shrink<S: Subject>(
     // If the finding does not occur again, shrinking would only waste time.
     let mut runs = 0;
     let watch = Stopwatch::start();
+    let mut cut = None;
     let recurs = interrupt.within(limit, || {
+        // This is all that a slow program may have time for.
+        cut = begun_part(plan, observed).and_then(|part| Some((reproducer.run(&part)?, part)));
+        if cut.is_some() {
+            return true;
+        }
         while runs < REPLAYS && !interrupt.is_raised() {
             if reproducer.run(plan).is_some() {
                 return true;
@@ -230,6 +236,10 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
+    let cut = cut.map(|(observed, plan)| (plan, observed));
+    let (plan, observed) = cut
+        .as_ref()
+        .map_or((plan, observed), |(plan, observed)| (plan, observed));
     let min_time = limit.min(MIN_SHRINK_TIME);
     let left = limit.saturating_sub(watch.elapsed()).max(min_time);
     let (shrunk, smallest) = interrupt.within(left, || {
@@ -239,13 +249,21 @@ pub fn reproduce_and_shrink<S: Subject>(
         reproducer.replay(&shrunk.plan, Duration::MAX)
     });
     Reproduction {
+        tries: shrunk.tries + u64::from(cut.is_some()),
         smallest: reproduction
             .map(|reproduction| (shrunk.plan, reproduction))
-            .or(smallest),
-        tries: shrunk.tries,
+            .or(smallest)
+            .or(cut),
         repeats,
         notes: reproducer.notes(),
     }
+}
+
+/// The plan without the steps that had not begun when its run ended, if there are any.
+fn begun_part(plan: &Plan, observed: &ObservedRun) -> Option<Plan> {
+    let mut part = plan.clone();
+    observed.run.keep_begun_steps(&mut part);
+    (part.operations() < plan.operations()).then_some(part)
 }
 
 /// The plan with each leader fault replaced by the fault of the node that it hit. Real servers elect another leader in each

@@ -180,15 +180,8 @@ fn count(level: &FaultLevel, plan: &Plan, observed: &ObservedRun) -> (Tally, Fau
 
 /// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
 pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &ObservedRun) {
-    if observed.breach.is_some() || observed.run.record.cut_short.is_some() {
-        return;
-    }
-    let mut reached = vec![0; plan.clients.len()];
-    for (client, step) in &observed.run.record.steps {
-        reached[*client] = step + 1;
-    }
-    for (steps, reached) in plan.clients.iter_mut().zip(reached) {
-        steps.truncate(reached);
+    if observed.breach.is_none() && observed.run.record.cut_short.is_none() {
+        observed.run.keep_begun_steps(plan);
     }
 }
 
