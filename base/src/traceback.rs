@@ -1,16 +1,25 @@
 //! Reads the panics and tracebacks in a log, as Python, Rust, Go, Java and Node.js write them.
 
-/// What stands between the message and the frame of a [`summary`].
+/// What stands between the message and the frame of a summary.
 const BEFORE_FRAME: &str = "; ";
 
 /// The most lines that are read of one traceback.
 const MAX_LINES: usize = 200;
 
 const PYTHON_START: &str = "Traceback (most recent call last)";
+const PYTHON_GROUP_START: &str = "  + Exception Group Traceback";
+
+/// How the lines begin that lead from one exception of Python to the next of its chain, or to the members of its group.
+const PYTHON_LINKS: [&str; 3] = [
+    "During handling of the above exception",
+    "The above exception was the direct cause",
+    "+-+-",
+];
 
 /// Whether a line begins the report of an error that no code has handled.
 pub fn is_start(line: &str) -> bool {
     line.starts_with(PYTHON_START)
+        || line.starts_with(PYTHON_GROUP_START)
         || line.starts_with("thread '") && line.contains(" panicked at ")
         || line.starts_with("Exception in thread \"")
         || line.contains("http: panic serving ")
@@ -30,7 +39,7 @@ pub fn is_in_thread(line: &str) -> bool {
         " terminated with exception ",
         " terminated abnormally: ",
     ];
-    is_start(line) && !line.starts_with(PYTHON_START)
+    is_start(line) && !line.contains(PYTHON_START)
         || REPORTS.iter().any(|report| line.contains(report))
 }
 
@@ -64,28 +73,67 @@ pub fn without_runtime(lines: impl IntoIterator<Item = String>) -> impl Iterator
     })
 }
 
-/// The error that begins with the line `first`, in one line: its message, and its innermost frame.
-pub fn summary(first: &str, rest: impl IntoIterator<Item = String>) -> String {
-    let mut rest = without_runtime(rest.into_iter().take(MAX_LINES));
-    if !first.starts_with(PYTHON_START) {
-        let next = rest
-            .find(|line| !line.trim().is_empty())
-            .unwrap_or_default();
-        return [first.trim_end_matches(':'), next.trim()].join(BEFORE_FRAME);
-    }
-    let mut frame = String::new();
-    for line in rest {
-        if !line.starts_with(' ') {
-            return [&line, frame.trim()].join(BEFORE_FRAME);
-        }
-        if line.trim_start().starts_with("File \"") {
-            frame = line;
-        }
-    }
-    first.to_owned()
+/// The position of the first error in a log, and that error in one line: its message, and its innermost frame.
+pub fn first(log: &[&str]) -> Option<(usize, String)> {
+    let at = (0..log.len()).find(|at| is_start(log[*at]) || is_of_node_js(&log[*at..]))?;
+    let rest = log[at + 1..].iter().take(MAX_LINES);
+    let summary = if log[at].contains(PYTHON_START) {
+        of_python(rest.map(|line| without_margin(line).to_owned()))
+    } else {
+        let mut rest = without_runtime(rest.map(ToString::to_string));
+        let next = rest.find(|line| !line.trim().is_empty());
+        next.map(|next| [log[at].trim_end_matches(':'), next.trim()].join(BEFORE_FRAME))
+    };
+    Some((at, summary.unwrap_or_else(|| log[at].to_owned())))
 }
 
-/// Whether a note ends in a [`summary`] whose frame this text quotes as well.
+/// Whether some lines begin with an error that Node.js has logged. Only the frame that follows marks it.
+fn is_of_node_js(lines: &[&str]) -> bool {
+    let has_position = |frame: &str| {
+        let mut parts = frame.trim_end_matches([')', '{', ' ']).rsplit(':');
+        parts
+            .by_ref()
+            .take(2)
+            .all(|part| part.parse::<u32>().is_ok())
+            && parts.next().is_some()
+    };
+    matches!(lines, [message, frame, ..]
+        if message.contains("Error") && frame.starts_with("    at ") && has_position(frame))
+}
+
+/// A line of Python's traceback without the margin that it has in a group of exceptions.
+fn without_margin(line: &str) -> &str {
+    let inside = line.trim_start().strip_prefix('|');
+    inside.map_or(line, |inside| inside.strip_prefix(' ').unwrap_or(inside))
+}
+
+/// The exception that a traceback of Python ends with. Of a chain that is the last one, and of a group its first member.
+fn of_python(lines: impl Iterator<Item = String>) -> Option<String> {
+    let lines: Vec<_> = without_runtime(lines).collect();
+    let mut lines = lines
+        .iter()
+        .filter(|line| !line.trim().is_empty())
+        .peekable();
+    let mut frame = "";
+    while let Some(line) = lines.next() {
+        if line.trim_start().starts_with("File \"") {
+            frame = line.trim();
+        }
+        if line.starts_with(' ') || line.contains(PYTHON_START) {
+            continue;
+        }
+        let goes_on = |next: &&String| {
+            let next = next.trim_start();
+            PYTHON_LINKS.iter().any(|link| next.starts_with(link))
+        };
+        if lines.next_if(goes_on).is_none() {
+            return Some([line, frame].join(BEFORE_FRAME));
+        }
+    }
+    None
+}
+
+/// Whether a note ends in a summary whose frame this text quotes as well.
 pub fn is_quoted_in(note: &str, text: &str) -> bool {
     note.split_once(BEFORE_FRAME)
         .is_some_and(|(_, frame)| text.contains(frame))
@@ -108,9 +156,47 @@ JSONDecodeError: Expecting value
 later"#;
 
     fn summary_of(log: &str) -> String {
-        let mut lines = log.lines().map(str::to_owned);
-        let first = lines.find(|line| is_start(line)).unwrap();
-        summary(&first, lines)
+        first(&log.lines().collect::<Vec<_>>()).unwrap().1
+    }
+
+    #[test]
+    fn a_chain_has_its_last_exception_and_a_group_its_first_member() {
+        for link in [
+            "During handling of the above exception, another exception occurred:",
+            "The above exception was the direct cause of the following exception:",
+        ] {
+            let chain = format!(
+                "{PYTHON_START}:\n  File \"node.py\", line 3, in get\nKeyError: 1\n\n{link}\n\n{PYTHON}"
+            );
+            assert_eq!(summary_of(&chain), summary_of(PYTHON));
+        }
+        let group = r#"  + Exception Group Traceback (most recent call last):
+  |   File "node.py", line 9, in main
+  |     async with asyncio.TaskGroup() as group:
+  | ExceptionGroup: unhandled errors in a TaskGroup (2 sub-exceptions)
+  +-+---------------- 1 ----------------
+    | Traceback (most recent call last):
+    |   File "node.py", line 4, in gossip
+    |     peers[0]
+    | IndexError: list index out of range
+    +---------------- 2 ----------------
+    | ValueError: other
+    +------------------------------------"#;
+        assert_eq!(
+            summary_of(group),
+            r#"IndexError: list index out of range; File "node.py", line 4, in gossip"#
+        );
+    }
+
+    #[test]
+    fn an_error_of_node_js_is_known_by_its_frames() {
+        let log = "Error rate: 0\nsync failed: TypeError: peers is not iterable\n    at Timeout.f (node:internal/timers:5:7)\n    \
+                   at sync (/app/node.js:12:9)";
+        assert_eq!(
+            summary_of(log),
+            "sync failed: TypeError: peers is not iterable; at sync (/app/node.js:12:9)"
+        );
+        assert_eq!(first(&["Error rate: 0", "    at 12:30"]), None);
     }
 
     #[test]

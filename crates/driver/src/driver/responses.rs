@@ -79,8 +79,7 @@ impl<W: Workload> External<'_, W> {
             let what = format!(
                 "livelock: without any fault it has made {service_requests} requests to services, and answered no client meanwhile"
             );
-            let remedy = "look for a retry that cannot succeed, such as a compare-and-set that keeps its old value";
-            return self.fail(FailureKind::Silence, node, &what, remedy);
+            return self.fail(FailureKind::Silence, node, &what, &self.livelock_remedy());
         }
         // A store without a quorum may have to stay silent; its final reads are checked in any case.
         let never_responded = !self.tolerated.has_responded.load(Ordering::Relaxed);
@@ -98,6 +97,20 @@ impl<W: Workload> External<'_, W> {
             }
             let what = format!("none of its first {unanswered} requests was answered");
             self.fail_unresponsive(FailureKind::Mute, node, &what, EXPECTATION);
+        }
+    }
+
+    /// Where to look for the cause of a livelock: in the messages between nodes, if one type of them comes with most requests to
+    /// services.
+    fn livelock_remedy(&self) -> String {
+        let members = self.members.iter();
+        let requests: u64 = members.map(|each| u64::from(each.service_requests)).sum();
+        match self.most_frequent_type() {
+            Some((kind, count)) if 2 * count >= requests => format!(
+                "the nodes have sent each other {count} messages of type {}; look for a chain of them that has no end",
+                Outside(kind)
+            ),
+            _ => "look for a retry that cannot succeed, such as a compare-and-set that keeps its old value".to_owned(),
         }
     }
 

@@ -130,14 +130,22 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
+    /// The type that most messages between nodes have, and their number.
+    pub(super) fn most_frequent_type(&self) -> Option<(&str, u64)> {
+        let types = self
+            .sent
+            .iter()
+            .map(|(kind, count)| (kind.as_str(), *count));
+        types.max_by_key(|(_, count)| *count)
+    }
+
     /// Ends the run because of a message storm.
     pub(super) fn fail_storm(&mut self, node: u32) {
-        let most_frequent = self.sent.iter().max_by_key(|(_, count)| **count);
         let what = format!(
             "message storm: the clients have stopped, but messages between the nodes keep causing more, \
              {} so far, mostly of type {}",
             self.sent.values().sum::<u64>(),
-            Outside(most_frequent.map_or("", |(kind, _)| kind))
+            Outside(self.most_frequent_type().map_or("", |(kind, _)| kind))
         );
         let remedy = "forward a value only the first time that it is received, and do not reply to a response";
         self.fail(FailureKind::Output, node, &what, remedy);

@@ -1,5 +1,7 @@
 //! What a report has to say from a trace: what faults did to files, which thread failed, and what limits have cut.
 
+use std::collections::BTreeMap;
+
 use sibcheck_base::{numbers::count, outside::Outside, readable::shortened, traceback};
 use sibcheck_checkers::{AnyCheckedHistory, explanation::moment, history::Clock};
 use sibcheck_simulator::trace::{self, Annotation, AnnotationKind, Fate, TraceEvent};
@@ -13,7 +15,7 @@ const MAX_NOTE_LENGTH: usize = 400;
 /// The notes on a run, one line each.
 pub fn notes(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let mut notes = on_files(checked, trace);
-    notes.extend(first_thread_error(trace));
+    notes.extend(first_thread_error(trace, i64::MAX));
     notes.extend(trace::annotations(trace, AnnotationKind::Limit).map(|limit| limit.text.clone()));
     let omitted =
         trace::messages(trace).filter(|event| event.is_omitted && event.fate == Fate::Sent);
@@ -31,18 +33,34 @@ pub fn notes(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<Strin
 pub fn causes(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let all = on_files(checked, trace)
         .into_iter()
-        .chain(first_thread_error(trace));
+        .chain(first_thread_error(trace, end_of_proof(checked)));
     all.map(|note| Outside(note).to_string()).collect()
 }
 
-/// The first panic or traceback in a log, with its message and its innermost frame of the user's code.
-fn first_thread_error(trace: &[TraceEvent]) -> Option<String> {
-    let mut lines = trace::annotations(trace, AnnotationKind::Log);
-    let Annotation { ns, node, text, .. } = lines.find(|line| traceback::is_start(&line.text))?;
-    let rest = lines
-        .filter(|line| line.node == *node)
-        .map(|line| line.text.clone());
-    let summary = traceback::summary(text, rest);
+/// The time of the last step of a proof. Nothing after it is its cause.
+fn end_of_proof(checked: &dyn AnyCheckedHistory) -> i64 {
+    let violations = checked.violations();
+    let lead = violations.get(checked.lead());
+    let evidence = lead.iter().flat_map(|lead| lead.evidence);
+    let ends = evidence.map(|op| checked.operation(*op));
+    let end = ends.map(|op| op.completed.unwrap_or(op.invoked)).max();
+    end.map_or(i64::MAX, u64::cast_signed)
+}
+
+/// The first panic or traceback that a log has begun by `end`, with its message and its innermost frame of the user's code.
+fn first_thread_error(trace: &[TraceEvent], end: i64) -> Option<String> {
+    let mut logs = BTreeMap::<_, Vec<_>>::new();
+    for line in trace::annotations(trace, AnnotationKind::Log) {
+        logs.entry(&line.node).or_default().push(line);
+    }
+    let errors = logs.values().filter_map(|lines| {
+        let texts: Vec<&str> = lines.iter().map(|line| &*line.text).collect();
+        let (at, summary) = traceback::first(&texts)?;
+        Some((lines[at], summary))
+    });
+    let (Annotation { ns, node, .. }, summary) = errors
+        .filter(|(line, _)| line.ns <= end)
+        .min_by_key(|(line, _)| line.ns)?;
     let when = u64::try_from(*ns).map_or_else(
         |_| "at its start,".to_owned(),
         |ns| moment(Clock::Nanoseconds, ns),
@@ -71,18 +89,9 @@ pub fn last_steps(checked: &dyn AnyCheckedHistory, most: usize, width: usize) ->
 
 /// The last effects on files before the proof ends.
 fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
-    let violations = checked.violations();
-    let evidence = violations
-        .get(checked.lead())
-        .map_or(&[][..], |lead| lead.evidence);
-    let end = evidence
-        .iter()
-        .filter_map(|op| checked.operation(*op).completed)
-        .max();
+    let end = end_of_proof(checked);
     let effects = trace::annotations(trace, AnnotationKind::Files);
-    let effects: Vec<_> = effects
-        .filter(|effect| end.is_none_or(|end| effect.ns <= end.cast_signed()))
-        .collect();
+    let effects: Vec<_> = effects.filter(|effect| effect.ns <= end).collect();
     let (earlier, last) = effects.split_at(effects.len().saturating_sub(MAX_FILE_NOTES));
     let note = |Annotation { ns, node, text, .. }: &&Annotation| {
         shortened(
