@@ -24,6 +24,7 @@ use sibcheck_base::{
     sorting::Order,
 };
 use sibcheck_checkers::{Anomaly, AnyCheckedHistory, Invariant, Outcome};
+use sibcheck_driver::driver::FILES_EXTENSION;
 use sibcheck_engine::KNOWN_EXTENSION;
 use sibcheck_importers::{import, verify};
 use sibcheck_libraries::Script;
@@ -121,7 +122,7 @@ pub fn find(path: &Path) -> Result<Vec<CaseFile>, Failure> {
     for entry in fs::read_dir(path).map_err(io_error)? {
         let entry = entry.map_err(io_error)?.path();
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
-        let is_extra = [LOG_EXTENSION, KNOWN_EXTENSION]
+        let is_extra = [LOG_EXTENSION, FILES_EXTENSION, KNOWN_EXTENSION]
             .iter()
             .any(|extra| entry.extension() == Some(extra.as_ref()));
         if !NOT_CASES.contains(&&*name) && !name.starts_with('.') && !is_extra {

@@ -141,6 +141,7 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Ve
         run,
         trace,
         logs,
+        files: of_nodes,
         breach,
     } = observed;
     let mut history = Vec::new();
@@ -165,5 +166,6 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Ve
     files.extend(timeline::pcap(trace)?.map(|packets| (TRAFFIC_FILE.to_owned(), packets)));
     let logs = logs.iter();
     files.extend(logs.map(|(node, log)| (format!("{node}.{LOG_EXTENSION}"), log.clone())));
+    files.extend_from_slice(of_nodes);
     Ok(files)
 }

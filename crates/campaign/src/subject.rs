@@ -170,6 +170,8 @@ pub struct ObservedRun {
     pub trace: Vec<TraceEvent>,
     /// The stderr of each node, by its name.
     pub logs: Vec<(String, Vec<u8>)>,
+    /// The files that the nodes had at the end, by their paths in the folder of a finding.
+    pub files: Vec<(String, Vec<u8>)>,
     /// What has gone wrong besides its history, if anything.
     pub breach: Option<Breach>,
 }
@@ -192,6 +194,7 @@ impl ObservedRun {
             run,
             trace: Vec::new(),
             logs: Vec::new(),
+            files: Vec::new(),
         };
         if purpose == Purpose::Repeat || purpose == Purpose::Search && observed.is_finding() {
             (observed.run, observed.trace) = run_traced()?;

@@ -19,6 +19,9 @@ use crate::{
     corpus::SCRIPT_FILE,
 };
 
+/// The depth of subfolders that is copied. The files of a node may lie deep in a finding's folder.
+const MAX_DEPTH: u8 = 32;
+
 /// A finding of one shard.
 struct ShardFinding<'r> {
     /// The file of the shard's report.
@@ -70,7 +73,7 @@ pub(super) fn merge(
         }
     }
     let mut copy = |from: &Path, to: PathBuf| {
-        let copied = copy_folder(from, &to, 1).inspect_err(|error| {
+        let copied = copy_folder(from, &to, MAX_DEPTH).inspect_err(|error| {
             output::print_error(&format!(
                 "failed to copy {} to {}: {error}; name another folder with --results",
                 outside::path(from),

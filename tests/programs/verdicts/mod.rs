@@ -1,6 +1,7 @@
 //! Tests that a verdict says neither more nor less than the runs show.
 
 mod attempts;
+mod causes;
 mod conditional_findings;
 mod default_options;
 mod evidence;

@@ -27,6 +27,7 @@ mod envelope;
 mod expectations;
 mod failures;
 mod file_operations;
+mod final_files;
 mod framing;
 mod internal_faults;
 mod lifecycle;
@@ -61,6 +62,7 @@ mod working_files;
 pub use conversation::converse;
 pub use deviations::{Deviation, ProtocolObservations, Treatment};
 pub(crate) use file_operations::FileOperations;
+pub use final_files::FILES_EXTENSION;
 pub use names::{BadNames, NodeNames};
 pub use probe_deaths::ProbeDeaths;
 pub use probes::{

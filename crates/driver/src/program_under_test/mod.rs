@@ -389,11 +389,8 @@ impl ProgramUnderTest {
         let busy = failure.take_if(|failure| failure.kind() == FailureKind::BusyMachine);
         recorded.run.machine_was_busy = busy.is_some();
         // The search reports a death that a fault has caused, with the promise that it needs.
-        let faults = &recorded.run.faults;
-        if stats.is_probe
-            && faults.iter().all(|fault| fault.began.is_none())
-            && let Some(failure) = &failure
-        {
+        let is_calm = recorded.run.faults.iter().all(|it| it.began.is_none());
+        if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe && is_calm) {
             let request = nodes.status.last_request();
             self.probe_deaths.record(failure, request);
         }
@@ -424,13 +421,14 @@ impl ProgramUnderTest {
             || breach.is_some();
         let logging = if is_search { self.logging } else { None };
         let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
-        let (mut trace, logs) = if kept {
+        let (mut trace, logs, files) = if kept {
             (
                 recording.trace(&client_names, &node_names, &nodes),
                 nodes.logs(),
+                self.program.final_files(&folder, plan.nodes),
             )
         } else {
-            (Vec::new(), Vec::new())
+            Default::default()
         };
         if let Some(logging) = logging {
             logging.log(&trace, &logs);
@@ -464,6 +462,7 @@ impl ProgramUnderTest {
             run,
             trace,
             logs,
+            files,
             breach,
         })
     }
