@@ -23,7 +23,7 @@ func (clock Clock) Descends(other Clock) bool {
 }
 
 var Adapter = map[string]any{
-	"model": "clock",
+	"model":         "clock",
 	"new":           func() Clock { return Clock{} },
 	"increment":     func(clock Clock, actor string) { clock[actor]++ },
 	"merge":         Clock.Merge,
