@@ -1,5 +1,7 @@
 //! The interfaces through which the runner drives the processes of a program.
 
+use std::sync::atomic::Ordering;
+
 use serde_json::Value as Json;
 use sibcheck_base::{random::stable_hash, time::nanos};
 use sibcheck_clocks::Actor;
@@ -184,6 +186,15 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
 
     fn used_services(&self) -> bool {
         self.services.requests() > 0
+    }
+
+    fn had_side_channel(&self) -> bool {
+        self.tolerated.has_side_channel.load(Ordering::Relaxed)
+    }
+
+    fn note_side_channel(&self) {
+        let known = &self.tolerated.has_side_channel;
+        known.store(true, Ordering::Relaxed);
     }
 
     fn place_annotations(&mut self, position: usize, now: Nanos) {

@@ -500,9 +500,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
             .collect();
         faults.truncate(self.plan.faults.len());
-        let channels = self.channels();
-        self.client_state
-            .attach_observations(&mut self.history, channels);
+        self.attach_observations();
         self.history.tables = self.client_state.tables();
         let NodeStatistics {
             situations,

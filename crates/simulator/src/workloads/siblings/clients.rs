@@ -295,10 +295,10 @@ impl workloads::ReplicaObserver<Siblings> for Clients {
         }
     }
 
-    fn attach_observations(&mut self, history: &mut History, channels: Channels) {
-        if let Some(observations) = self.observations.take() {
-            observations.attach(history, channels, |key, sibling| self.writer(key, sibling));
-        }
+    fn attach_observations(&mut self, history: &mut History, channels: Channels) -> bool {
+        self.observations.take().is_some_and(|observations| {
+            observations.attach(history, channels, |key, sibling| self.writer(key, sibling))
+        })
     }
 }
 

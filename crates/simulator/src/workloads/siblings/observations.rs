@@ -51,13 +51,14 @@ impl Observations {
         self.inspections.insert(write, inspection);
     }
 
-    /// Attaches the observations to the writes. `writer` finds the write of a sibling of a key.
+    /// Attaches the observations to the writes. `writer` finds the write of a sibling of a key. Returns whether the run has
+    /// shown a side channel.
     pub(super) fn attach(
         mut self,
         history: &mut History,
         channels: Channels,
         writer: impl Fn(u32, &Sibling) -> Option<OpId>,
-    ) {
+    ) -> bool {
         let log = &history.operations;
         let returned = |read: OpId| -> Vec<OpId> {
             let op = &log[read.at()];
@@ -69,8 +70,10 @@ impl Observations {
                 .filter_map(|sibling| writer(op.key, sibling))
                 .collect()
         };
+        let has_side_channel =
+            channels == Channels::Messages && self.has_side_channel(log, returned);
         match channels {
-            Channels::Messages if !self.has_side_channel(log, returned) => {}
+            Channels::Messages if !has_side_channel => {}
             Channels::Services => self.horizons.clear(),
             Channels::Messages | Channels::Unknown => {
                 self.horizons.clear();
@@ -97,6 +100,7 @@ impl Observations {
             let sources: Sources = context.iter().map(|(read, _)| *read).collect();
             write.sources = sources.with_observation(Some(observation));
         }
+        has_side_channel
     }
 
     /// Whether a read returned a write that no chain of messages can have carried to it.
