@@ -9,6 +9,7 @@ use std::{
 
 use sibcheck_base::{files, outside};
 use sibcheck_campaign::{ObservedRun, kept};
+use sibcheck_driver::driver::FILES_EXTENSION;
 
 use sibcheck_reports::{json, page, timeline};
 use sibcheck_results::SCENARIO_FILE;
@@ -87,14 +88,14 @@ pub(crate) fn write_folder(
         });
         let differs = |(file, content): &File| {
             let path = folder.join(file);
-            path.exists() && !is_page(file) && !files::holds(&path, content).unwrap_or(false)
+            path.exists() && !may_differ(file) && !files::holds(&path, content).unwrap_or(false)
         };
         if is_foreign(&folder) || files.iter().any(differs) {
             continue;
         }
         for (file, content) in files {
             let path = folder.join(file);
-            if !path.exists() || is_page(file) {
+            if !path.exists() || may_differ(file) {
                 files::in_folder(path.parent().unwrap_or(&folder), || {
                     files::write(&path, |out| out.write_all(content))
                 })?;
@@ -112,9 +113,9 @@ pub(crate) fn ignore_in_git() {
         .and_then(|mut file| io::Write::write_all(&mut file, b"*\n"));
 }
 
-/// Whether the file is a report for browsers.
-fn is_page(file: &str) -> bool {
-    file.ends_with(PAGE_FILE)
+/// Whether a file may differ between equal runs: a report for browsers, or one that a node has written.
+fn may_differ(file: &str) -> bool {
+    file.ends_with(PAGE_FILE) || file.contains(&format!(".{FILES_EXTENSION}/"))
 }
 
 fn bytes_of(plan: &Plan) -> io::Result<Vec<u8>> {
