@@ -1,7 +1,7 @@
 //! The `verify` commands that the tests of efc78a7 ran still give their exit codes.
 //!
 //! `tests/fixtures/stored/verify/README.md` describes the records. `tests/fixtures/decided-commands.txt` lists those
-//! that were unknown because of a guess, and now have a verdict, or the reverse. `tests/fixtures/undecided-commands.txt` lists those that may have any.
+//! that were refused or unknown because of a guess, and now have a verdict, or the reverse. `tests/fixtures/undecided-commands.txt` lists those that may have any.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -99,7 +99,7 @@ fn assert_exit_codes(file: &str, step: usize) {
         {
             let place = format!("{file}:{number}:{position}");
             if let Some(verdict) = decided.get(&*place) {
-                assert!(exit == 3 || *verdict == 3, "{place} changed its verdict");
+                assert!(exit >= 2 || *verdict == 3, "{place} changed its verdict");
                 exit = *verdict;
             }
             let actual = run(&mut parser, &arguments, folder.path()).code();

@@ -71,9 +71,7 @@ fn so_do_programs_without_libraries() {
 }
 
 /// The tests in `hostile.c` that never become idle.
-const RESTLESS: [&str; 11] = [
-    "looking_at_the_clock_for_ever",
-    "looking_at_it_without_a_call_for_ever",
+const RESTLESS: [&str; 9] = [
     "asking_for_randomness_for_ever",
     "sleeping_for_no_time_for_ever",
     "opening_files_for_ever",
@@ -106,6 +104,22 @@ fn what_is_never_idle_is_waited_for_until_the_timeout() {
         let ended = traced.process.stop(timeout / 10, &mut traced.out);
         assert!(ended.killed, "{row}: {ended:?}");
         assert!(began.elapsed() < 200 * timeout, "{row}: ended late");
+    }
+}
+
+#[test]
+fn a_loop_on_the_clock_ends_up_waiting_for_it() {
+    let Some(hostile) = hostile("watching", &[]) else {
+        return;
+    };
+    for row in [
+        "looking_at_the_clock_for_ever",
+        "looking_at_it_without_a_call_for_ever",
+    ] {
+        let mut traced = TracedProgram::start(row, &[&hostile, row], 1);
+        let settled = traced.process.settle(&mut traced.out);
+        assert!(matches!(settled, Ok(Idle::Reached)), "{row}: {settled:?}");
+        assert!(traced.process.due().is_some(), "{row}");
     }
 }
 
