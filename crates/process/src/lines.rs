@@ -62,7 +62,7 @@ impl Default for Limits {
 }
 
 /// An output limit was exceeded. The lines before that were returned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Storm {
     /// A line is too long.
     #[error(
@@ -102,7 +102,19 @@ pub enum Storm {
         /// Bytes since the message.
         bytes: u64,
     },
+    /// Too much was logged since the last line.
+    #[error(
+        "logged more than {} MiB without sending a message; look for a loop that has no end{excerpt}",
+        MAX_SILENT_LOG_BYTES >> 20
+    )]
+    Log {
+        /// The end of the log, as the last part of a message.
+        excerpt: String,
+    },
 }
+
+/// The most that a program may write to its stderr between two lines on its stdout.
+pub(crate) const MAX_SILENT_LOG_BYTES: u64 = 128 << 20;
 
 /// Splits bytes into lines.
 #[derive(Debug, Default)]
@@ -123,6 +135,11 @@ pub(super) struct LineSplitter {
 impl LineSplitter {
     pub(super) fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
+    }
+
+    /// The number of lines so far.
+    pub(super) const fn count(&self) -> u64 {
+        self.count
     }
 
     /// Starts counting the output for another message.

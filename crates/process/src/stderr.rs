@@ -53,6 +53,8 @@ struct FileState {
     identity: (u64, u64),
     /// The number of bytes that were cut off its start.
     dropped: u64,
+    /// The number of bytes that had been written when it was last checked for a cut.
+    checked: u64,
     /// The length beyond which it is cut.
     max_length: u64,
     /// The length of its mark, or 0.
@@ -87,6 +89,7 @@ impl FileState {
     /// Moves the end of a long file to its start, with what is appended meanwhile.
     fn trim(&mut self) -> io::Result<()> {
         let length = self.length();
+        self.checked = self.dropped + length;
         if length <= self.max_length {
             return Ok(());
         }
@@ -150,6 +153,7 @@ impl StderrFile {
                 file,
                 identity,
                 dropped: 0,
+                checked: 0,
                 max_length: 2 * KEPT_BYTES,
                 marked: 0,
                 reserved: 0,
@@ -199,6 +203,11 @@ impl StderrFile {
     pub fn written(&self) -> u64 {
         let state = lock(&self.0);
         (state.dropped + state.length()).saturating_sub(state.marked)
+    }
+
+    /// About the same as of a moment ago, without a system call.
+    pub(crate) fn recently_written(&self) -> u64 {
+        lock(&self.0).checked
     }
 
     /// The number of bytes that were not kept, and the bytes after them.

@@ -116,6 +116,22 @@ def start(): threading.Thread(target=watch, daemon=True).start()";
 }
 
 #[test]
+fn a_node_that_only_logs_fails() {
+    if !have("python3") {
+        return;
+    }
+    let functions = "def on_add():
+    while len(elements) > 3: os.write(2, b'still waiting\\n' * 5000)";
+    for time in ["virtual", "lockstep", "real"] {
+        if time != "virtual" || has_virtual_time() {
+            let flags = format!("--time {time} --shrink-for 0s");
+            let (_, output) = check_set("endless-log", functions, &flags);
+            output.expect(4, &["logged more than 128 MiB", "still waiting"]);
+        }
+    }
+}
+
+#[test]
 fn a_livelock_between_nodes_is_blamed_on_their_messages() {
     // From its fourth read on, a node passes `ask` on without end, and reads a service each time.
     const NODE: &str = r#"

@@ -32,7 +32,7 @@ use super::{
     files::{locate, read_stderr_tail},
     guardian::Guardian,
     idle::{self, Activity, IdleDetector, PidBaseline},
-    lines::{LineSplitter, Storm},
+    lines::{LineSplitter, MAX_SILENT_LOG_BYTES, Storm},
     namespaces, now,
     tracer::Tracer,
 };
@@ -72,6 +72,8 @@ pub struct Process {
     name: String,
     stderr_file: PathBuf,
     stderr: StderrFile,
+    /// The number of lines on stdout when that last changed, and the size of the log then.
+    log_at_line: (u64, u64),
     child: Child,
     group: Pid,
     /// Kills the process group if this process dies.
@@ -165,6 +167,7 @@ impl Process {
         let mut process = Self {
             name: name.clone(),
             stderr_file: launch.stderr_file.clone(),
+            log_at_line: (0, watched.written()),
             stderr: watched,
             pidfd: open_pidfd(group),
             group,
@@ -418,8 +421,8 @@ impl Process {
             .map_err(|source| self.system_error("signal the process group", source.into()))
     }
 
-    fn check_alive(&self) -> Result<(), ExternalError> {
-        self.check_interrupt()?;
+    fn check_alive(&mut self) -> Result<(), ExternalError> {
+        self.check_wait()?;
         if self.reaped {
             Err(self.died_error())
         } else {
@@ -427,10 +430,19 @@ impl Process {
         }
     }
 
-    fn check_interrupt(&self) -> Result<(), ExternalError> {
+    /// Whether to go on waiting: not after an interrupt, nor for a program that only logs.
+    fn check_wait(&mut self) -> Result<(), ExternalError> {
         if self.interrupt.is_raised() {
             let name = self.name.clone();
             return Err(ExternalError::Interrupted { name });
+        }
+        let logged = self.stderr.recently_written();
+        if self.log_at_line.0 != self.lines.count() {
+            self.log_at_line = (self.lines.count(), logged);
+        }
+        if logged.saturating_sub(self.log_at_line.1) > MAX_SILENT_LOG_BYTES {
+            let excerpt = self.stderr_excerpt();
+            return Err(self.storm_error(Storm::Log { excerpt }));
         }
         Ok(())
     }

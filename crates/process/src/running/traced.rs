@@ -117,7 +117,7 @@ impl Process {
             {
                 return Ok(Idle::Never(unsettled));
             }
-            self.check_interrupt()?;
+            self.check_wait()?;
             checked_at = now();
         }
         if let Some(tracer) = &mut self.tracer {
@@ -277,7 +277,7 @@ pub fn await_startup<'p>(
         let mut position = 0;
         while position < starting.len() {
             let process = &mut *starting[position];
-            process.check_interrupt()?;
+            process.check_wait()?;
             if process.recheck_activity()? == Some(Activity::Busy) {
                 position += 1;
             } else {

@@ -50,7 +50,7 @@ impl Process {
             let Some(left) = self.time_left(&mut deadline, false) else {
                 return Ok(Idle::Never(unsettled));
             };
-            self.check_interrupt()?;
+            self.check_wait()?;
             spinning = now() < spin_until;
             if spinning {
                 std::thread::yield_now();
@@ -116,7 +116,7 @@ impl Process {
             if self.poll_exited() {
                 return Err(self.on_exit(out));
             }
-            self.check_interrupt()?;
+            self.check_wait()?;
             if idle_indefinitely {
                 return Ok(WaitOutcome::ForEver);
             }
@@ -127,6 +127,10 @@ impl Process {
             }
             if remaining.is_zero() {
                 let idle = matches!(self.recheck_activity(), Ok(None | Some(Activity::Idle)));
+                // It may have finished a line since the last read.
+                if idle && self.exchange(out)? {
+                    continue;
+                }
                 return Ok(if idle {
                     WaitOutcome::Silent
                 } else {
