@@ -3,7 +3,7 @@
 //! There are two kinds: one for each node that forwards requests, and one for each client that numbers its writes.
 //! Field names appear in snapshots, so they must not change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map::Entry};
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error};
 
@@ -35,6 +35,18 @@ pub(super) struct Sessions {
     /// How many numbered writes were applied. It orders client sessions for eviction.
     #[serde(default, skip_serializing_if = "is_zero")]
     numbered: u64,
+    #[serde(skip)]
+    eviction_order: EvictionOrder,
+}
+
+/// The clients as of some time, the oldest last, each with its `after` then. It is a cache, and no part of the state.
+#[derive(Clone, Debug, Default)]
+struct EvictionOrder(Vec<(u64, String)>);
+
+impl PartialEq for EvictionOrder {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 /// A client session: the sequence number and response of the client's last write.
@@ -143,12 +155,25 @@ impl Sessions {
         };
         self.numbered += 1;
         self.clients.insert(write.client.clone(), last);
-        if self.clients.len() > MAX_CLIENT_SESSIONS {
-            let oldest = self.clients.iter().min_by_key(|(_, last)| last.after);
-            let oldest = oldest.map(|(client, _)| client.clone());
-            let oldest = oldest.and_then(|client| self.clients.remove_entry(&client));
-            self.evicted
-                .extend(oldest.map(|(client, last)| (client, last.number)));
+        while self.clients.len() > MAX_CLIENT_SESSIONS {
+            self.try_eviction();
+        }
+    }
+
+    /// Evicts the next client in the order, unless it has written again. Amortized O(log clients).
+    fn try_eviction(&mut self) {
+        let order = &mut self.eviction_order.0;
+        if order.is_empty() {
+            let clients = self.clients.iter();
+            order.extend(clients.map(|(client, last)| (last.after, client.clone())));
+            order.sort_unstable_by(|one, other| other.cmp(one));
+        }
+        if let Some((after, client)) = order.pop()
+            && let Entry::Occupied(session) = self.clients.entry(client)
+            && session.get().after == after
+        {
+            let (client, last) = session.remove_entry();
+            self.evicted.insert(client, last.number);
         }
     }
 }
