@@ -11,7 +11,7 @@ use sibcheck_driver::{
     program_under_test::{Logging, ProgramUnderTest, pace_clients},
 };
 use sibcheck_simulator::{
-    plans::{DataKinds, Shape, Time},
+    plans::{DataKinds, Setup, Shape, Time},
     scenario::{Scenario, ScenarioError},
     simulation::FaultName,
     workloads::{Dialect, WorkloadName},
@@ -37,6 +37,7 @@ pub(crate) struct Draft {
     /// The options as they were declared.
     pub(crate) declared: Options,
     pub(crate) program: Program,
+    pub(super) setup: Setup,
     pub(super) shape: Shape,
     pub(super) topics: BTreeMap<Topic, Fact>,
     pub(crate) vocabulary: Vocabulary,
@@ -97,7 +98,7 @@ impl Draft {
     pub(super) fn pace_clients(&mut self, deaths: &ProbeDeaths) {
         if self.has_free_size() && self.declared.time().is_none() {
             let mut subject = ProgramUnderTest::new(self.program.clone());
-            subject.machine = self.declared.machine();
+            subject.setup = self.setup.clone();
             subject.probe_deaths = deaths.clone();
             let period = self.shape.period;
             pace_clients(&subject, &mut self.shape);
@@ -163,9 +164,6 @@ impl Draft {
             shell_words::quote(&named.name).into_owned(),
         )
         .annotated();
-        let mut schedule = self.declared.schedule;
-        schedule.network = self.declared.network();
-        schedule.max_down = self.declared.max_down;
         subject
             .old_command_line
             .clone_from(&self.declared.upgrade_from);
@@ -174,9 +172,8 @@ impl Draft {
             .of_nodes(&self.program.names)
             .flags()
             .to_string();
-        subject.machine = self.declared.machine();
-        subject.configure(schedule, logging);
-        subject.localhost_ports = self.declared.localhost_ports.clone().unwrap_or_default();
+        subject.setup = self.setup.clone();
+        subject.configure(self.declared.schedule, logging);
         if self.is_restless {
             subject.expect_real_time();
         }

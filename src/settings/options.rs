@@ -6,7 +6,7 @@ use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::{NodeNames, Program};
 use sibcheck_simulator::{
-    plans::{Date, Flags, LogPattern, Machine, NetworkKind, Shape, Time},
+    plans::{Date, Flags, LogPattern, NetworkKind, Setup, Shape, Time},
     simulation::{FaultName, Nanos},
     workloads::{Dialect, collections::TransactionOptions},
 };
@@ -214,17 +214,30 @@ impl Options {
             .flatten()
     }
 
-    /// The machine for new plans.
-    pub(crate) fn machine(&self) -> Machine {
-        let mut machine = Machine::default();
-        self.configure_machine(&mut machine);
-        machine
+    /// The setup of new plans.
+    pub(crate) fn setup(&self) -> Setup {
+        let mut setup = Setup::of_program();
+        self.override_setup(&mut setup);
+        setup.add_log_patterns(self.log_patterns());
+        setup
     }
 
-    /// Applies the date and the environment, if they are given.
-    pub(crate) fn configure_machine(&self, machine: &mut Machine) {
-        machine.date = self.date.map_or(machine.date, |given| given.date);
-        machine.env = self.only_env.clone().or(machine.env.take());
+    /// Replaces the values of a setup by those that are given here.
+    pub(crate) fn override_setup(&self, setup: &mut Setup) {
+        setup.network = self.network.unwrap_or(setup.network);
+        setup.max_down = self.max_down.or(setup.max_down);
+        if let Some(ports) = &self.localhost_ports {
+            setup.localhost_ports = ports.clone();
+        }
+        if let Some(names) = &self.node_names {
+            setup.node_names = Some(names.to_string());
+        }
+        if let Some(start) = self.date {
+            setup.machine.get_or_insert_default().date = start.date;
+        }
+        if let Some(env) = &self.only_env {
+            setup.machine.get_or_insert_default().env = Some(env.clone());
+        }
     }
 
     /// Applies the node names, the strictness and the timeouts to a program.

@@ -94,10 +94,10 @@ impl Probes {
             created.map_err(|error| SettingsError::Machine(error.to_string()))?;
         }
         let deaths = ProbeDeaths::default();
-        let mut probes = Self {
+        Ok(Self {
             profile: profile.clone(),
             policy,
-            prober: Prober::new(&program, &options.machine(), nodes, &deaths),
+            prober: Prober::new(&program, &options.setup(), nodes, &deaths),
             deaths,
             log_checks: LogChecks::default(),
             ignores_eof: Arc::default(),
@@ -114,10 +114,7 @@ impl Probes {
             drafts: Vec::new(),
             replaces_disks: false,
             has_virtual_dialect: false,
-        };
-        probes.prober.use_network(options.network());
-        probes.prober.localhost_ports = options.localhost_ports.clone().unwrap_or_default();
-        Ok(probes)
+        })
     }
 
     /// Detects dialects only up to the first with shared state, and returns it if it is sure to be among [`Probes::dialects`].
@@ -272,6 +269,7 @@ impl Probes {
                 ..self.program.clone()
             },
             shape: program_bounds(&declared, Some(dialect))?,
+            setup: declared.setup(),
             declared,
             topics: BTreeMap::new(),
             vocabulary: Vocabulary::default(),
@@ -501,7 +499,10 @@ impl Probes {
         if !draft.has_unknown_values() {
             return Ok(None);
         }
-        self.prober.log_patterns = draft.declared.log_patterns().cloned().collect();
+        self.prober
+            .setup
+            .log_patterns
+            .clone_from(&draft.setup.log_patterns);
         let Draft {
             program,
             shape,
@@ -545,6 +546,7 @@ impl Probes {
         let Draft {
             declared,
             program,
+            setup,
             shape,
             ..
         } = draft;
@@ -568,21 +570,18 @@ impl Probes {
         } else if self.prober.is_restless() && requested.is_none() && !needs_virtual {
             draft.is_restless = true;
             if declared.period.is_none() {
-                settle_real_time(program, &declared.machine(), shape);
+                settle_real_time(program, setup, shape);
             }
             return Ok(Some("the nodes never became idle".to_owned()));
         } else {
-            draft.clock_refused =
-                settle_time(program, &declared.machine(), requested, shape, &self.deaths).map_err(
-                    |needed| {
-                        let faults: Vec<_> =
-                            needed.faults.iter().map(|fault| fault.name()).collect();
-                        SettingsError::Usage(format!(
-                            "{needed}; leave {} out of --faults",
-                            faults.join(" and ")
-                        ))
-                    },
-                )?;
+            draft.clock_refused = settle_time(program, setup, requested, shape, &self.deaths)
+                .map_err(|needed| {
+                    let faults: Vec<_> = needed.faults.iter().map(|fault| fault.name()).collect();
+                    SettingsError::Usage(format!(
+                        "{needed}; leave {} out of --faults",
+                        faults.join(" and ")
+                    ))
+                })?;
         }
         shape.period = declared.period.map_or(shape.period, |period| period.0);
         shape.recovery = declared.recovery.map_or(shape.recovery, |time| time.0);

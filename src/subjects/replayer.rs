@@ -60,18 +60,7 @@ impl Replayer {
         let changes_network = flags
             .network
             .is_some_and(|network| network != plan.setup.network);
-        plan.setup.network = flags.network.unwrap_or(plan.setup.network);
-        if let Some(ports) = &flags.localhost_ports {
-            plan.setup.localhost_ports = ports.clone();
-        }
-        if flags.date.is_some() || flags.only_env.is_some() {
-            flags.configure_machine(plan.setup.machine.get_or_insert_default());
-        }
-        plan.setup.node_names = flags
-            .node_names
-            .as_ref()
-            .map(ToString::to_string)
-            .or(plan.setup.node_names.take());
+        flags.override_setup(&mut plan.setup);
         let options = Options {
             network: Some(plan.setup.network),
             node_names: None,

@@ -82,15 +82,13 @@ impl Experiment {
         let probe = |probe: fn(&mut Prober) -> bool| {
             let mut prober = Prober::new(
                 &subject.program,
-                &subject.machine,
+                &subject.setup,
                 shape.nodes,
                 &subject.probe_deaths,
             );
-            prober.use_network(subject.capabilities().network);
             if subject.real_time_because().is_some() {
                 prober.expect_real_time();
             }
-            prober.localhost_ports = subject.localhost_ports.clone();
             let answer = probe(&mut prober);
             match prober.take_inconclusive() {
                 Some(reason) if !answer => Err(reason),

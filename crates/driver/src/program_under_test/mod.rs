@@ -46,7 +46,7 @@ use sibcheck_checkers::{Claim, Outcome, collections, history::Status};
 use sibcheck_process::{self as process, CpuPin};
 use sibcheck_simulator::{
     facts::Fact,
-    plans::{LocalhostPorts, Machine, NetworkKind, Pacing, Plan, Time},
+    plans::{Pacing, Plan, Setup, Time},
     runner,
     simulation::Nanos,
     with_schema,
@@ -83,18 +83,14 @@ pub struct ProgramUnderTest {
     next_run: AtomicU64,
     /// Whether its plans are saved ones, which run to their end.
     is_replay: bool,
-    /// Whether its threads are preempted in the plans that allow it. Saved plans say so themselves.
-    preempts_threads: bool,
     /// Whether its runs end with the check that the nodes serve again.
     checks_recovery: AtomicBool,
     /// Whether a run of transactions without an isolation level fails if it violates any.
     demands_all_levels: AtomicBool,
     stats: Mutex<ProgramFacts>,
     schedule: Pacing,
-    /// The ports on localhost, in namespaces.
-    pub localhost_ports: LocalhostPorts,
-    /// The machine of its nodes.
-    pub machine: Machine,
+    /// How its nodes are set up. Threads are preempted only in the plans that allow it.
+    pub setup: Setup,
     /// The nodes that have died in its experiments.
     pub probe_deaths: ProbeDeaths,
     /// The patterns for the logs of its runs. Experiments have none: the runs have their faults, too.
@@ -127,7 +123,6 @@ impl ProgramUnderTest {
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
             is_replay: false,
-            preempts_threads: true,
             checks_recovery: AtomicBool::new(false),
             demands_all_levels: AtomicBool::new(false),
             stats: Mutex::new(ProgramFacts {
@@ -135,8 +130,7 @@ impl ProgramUnderTest {
                 ..ProgramFacts::default()
             }),
             schedule: Pacing::default(),
-            localhost_ports: LocalhostPorts::default(),
-            machine: Machine::default(),
+            setup: Setup::of_program(),
             probe_deaths: ProbeDeaths::default(),
             log_checks: LogChecks::default(),
             logging: None,
@@ -158,12 +152,9 @@ impl ProgramUnderTest {
         }
         program.dialect = plan.program.clone().unwrap_or(program.dialect);
         let mut subject = Self::new(program);
-        (subject.schedule.network, subject.is_replay) = (plan.setup.network, true);
-        subject.schedule.max_down = plan.setup.max_down;
-        subject.localhost_ports = plan.setup.localhost_ports.clone();
-        subject.preempts_threads = plan.setup.preempts_threads;
+        subject.is_replay = true;
+        subject.setup = plan.setup.without_results();
         subject.set_recovery_check(plan.setup.checks_recovery);
-        subject.machine = plan.setup.machine.clone().unwrap_or_default();
         let patterns = plan
             .setup
             .log_patterns
@@ -189,8 +180,9 @@ impl ProgramUnderTest {
     pub fn configure(&mut self, schedule: Pacing, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
         // A steady schedule measures latencies.
-        self.machine.instant_work = schedule.steady_for.is_some();
-        self.machine.as_maelstrom =
+        let machine = self.setup.machine.get_or_insert_default();
+        machine.instant_work = schedule.steady_for.is_some();
+        machine.as_maelstrom =
             schedule.steady_for.is_some() && self.program.dialect.is_of_maelstrom();
     }
 
@@ -226,7 +218,7 @@ impl ProgramUnderTest {
         number: u64,
         stats: &mut ProgramFacts,
     ) -> Result<ObservedRun, RunError> {
-        if self.schedule.network == NetworkKind::Namespaces && plan.time == Time::Virtual {
+        if self.setup.has_namespaces() && plan.time == Time::Virtual {
             return self.run_servers(plan, purpose, number, stats);
         }
         if stats.real_time_because.is_none() {
@@ -280,7 +272,7 @@ impl ProgramUnderTest {
             stats.tolerated.expect_timers();
         }
         // Real servers have not promised to converge within Maelstrom's time.
-        if self.schedule.network == NetworkKind::Namespaces {
+        if self.setup.has_namespaces() {
             return Ok(observed);
         }
         let Some(period) = quiet_reads::period_for_rerun(plan, &observed) else {
@@ -307,9 +299,9 @@ impl ProgramUnderTest {
         remove_folder(folder).map_err(|error| io_error("remove", folder, &error))?;
         create_folder(folder).map_err(|error| io_error("create", folder, &error))?;
         let mut nodes = External::new(&self.program, schema, tolerated, plan, folder.to_owned());
-        if self.schedule.network == NetworkKind::Namespaces {
+        if self.setup.has_namespaces() {
             nodes
-                .use_namespaces(plan, &self.localhost_ports)
+                .use_namespaces(plan, &self.setup.localhost_ports)
                 .map_err(|error| RunError::Machine(error.to_string()))?;
         }
         Ok(nodes)
@@ -324,7 +316,7 @@ impl ProgramUnderTest {
         known: &ProgramFacts,
     ) {
         let is_probe = known.is_probe;
-        nodes.use_machine(&self.machine, plan, is_probe);
+        nodes.use_machine(&self.setup.machine(), plan, is_probe);
         if known.watches_files {
             nodes.watch_files();
         }
@@ -333,13 +325,9 @@ impl ProgramUnderTest {
         } else {
             &self.log_checks.patterns
         });
-        nodes.fault_rules.max_down = if is_probe {
-            None
-        } else {
-            self.schedule.max_down
-        };
+        nodes.fault_rules.max_down = if is_probe { None } else { self.setup.max_down };
         nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
-        nodes.preempts_threads = self.preempts_threads && plan.allows_preemption();
+        nodes.preempts_threads = self.setup.preempts_threads && plan.allows_preemption();
         nodes.usage.free_bytes = if self.is_replay {
             u64::MAX
         } else {
@@ -350,7 +338,9 @@ impl ProgramUnderTest {
             FREE_COPIES * lengths.sum::<u64>()
         };
         match purpose {
-            Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
+            Purpose::Search if !self.is_replay => {
+                nodes.time_limit = self.schedule.time_limit(plan, &self.setup)
+            }
             Purpose::Shrink => nodes.shorten_waits(),
             Purpose::Search | Purpose::Repeat => {}
         }
@@ -385,7 +375,7 @@ impl ProgramUnderTest {
             *behaviours = recording.behaviours(plan.nodes, &nodes);
         }
         let counts = ProgramFacts::of_nodes(&nodes, plan, &recorded.run);
-        let mut failure = nodes.failure_on(&self.machine);
+        let mut failure = nodes.failure_on(&self.setup.machine());
         let busy = failure.take_if(|failure| failure.kind() == FailureKind::BusyMachine);
         recorded.run.machine_was_busy = busy.is_some();
         // The search reports a death that a fault has caused, with the promise that it needs.

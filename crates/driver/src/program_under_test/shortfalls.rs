@@ -40,7 +40,7 @@ impl ProgramUnderTest {
                 all.insert(Shortfall::CrashPoint);
             }
             let has_bursts = plan.network.together_ns > Nanos::ZERO;
-            if self.preempts_threads && has_bursts && nodes.have_threads() {
+            if self.setup.preempts_threads && has_bursts && nodes.have_threads() {
                 all.insert(Shortfall::Preemption);
             }
         }

@@ -8,7 +8,7 @@ use sibcheck_campaign::{
     SubjectCapabilities,
 };
 use sibcheck_simulator::{
-    plans::{Flags, Plan, SeededChoices, Setup, Shape, Time},
+    plans::{Flags, Pacing, Plan, SeededChoices, Setup, Shape, Time},
     runner::Behaviours,
     simulation::{FaultName, Nanos},
 };
@@ -35,11 +35,11 @@ impl Planner for ProgramUnderTest {
     fn plan(&self, seed: u64, shape: &Shape) -> Plan {
         let origin = self.origin(seed, shape);
         self.schedule
-            .generate(shape, &mut SeededChoices::new(seed), origin)
+            .generate(shape, &self.setup, &mut SeededChoices::new(seed), origin)
     }
 
     fn fit(&self, plan: &mut Plan, shape: &Shape) {
-        self.schedule.fit(plan, shape);
+        Pacing::fit(plan, shape, &self.setup);
     }
 
     fn next_aimed_plans(&self, shape: &Shape, of_errors: Option<&Shape>, budget: u64) -> Vec<Plan> {
@@ -73,8 +73,8 @@ impl Subject for ProgramUnderTest {
             is_program: true,
             is_steady: self.schedule.steady_for.is_some(),
             may_need_consensus: may_follow_leader(self.dialect()),
-            network: self.schedule.network,
-            max_down: self.schedule.max_down,
+            network: self.setup.network,
+            max_down: self.setup.max_down,
             max_idle_period: MAX_IDLE_PERIOD,
         }
     }
@@ -89,13 +89,10 @@ impl Subject for ProgramUnderTest {
 
     fn setup(&self, plan: &Plan) -> Setup {
         let mut setup = Setup {
-            network: self.schedule.network,
-            max_down: self.schedule.max_down,
-            localhost_ports: self.localhost_ports.clone(),
-            preempts_threads: self.preempts_threads && plan.allows_preemption(),
-            machine: Some(self.machine.clone()),
+            preempts_threads: self.setup.preempts_threads && plan.allows_preemption(),
             node_names: Some(self.program.names.to_string()),
-            ..Setup::default()
+            machine: Some(self.setup.machine()),
+            ..self.setup.clone()
         };
         setup.add_log_patterns(&self.log_checks.patterns);
         setup

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sibcheck_checkers::Claim;
 use sibcheck_process::supported;
 use sibcheck_simulator::{
-    plans::{Machine, Shape, Time},
+    plans::{Setup, Shape, Time},
     simulation::{FaultName, Nanos},
     with_workload,
     workloads::{Dialect, Workload as _},
@@ -44,14 +44,14 @@ pub fn may_follow_leader(dialect: &Dialect) -> bool {
 /// Probes how the nodes of a cluster fail over, if they need consensus to respond.
 fn followers(
     program: &Program,
-    machine: &Machine,
+    setup: &Setup,
     nodes: u32,
     deaths: &ProbeDeaths,
 ) -> Option<Followers> {
     if nodes < 2 || !may_follow_leader(&program.dialect) {
         return None;
     }
-    let found = Prober::new(program, machine, nodes, deaths).followers()?;
+    let found = Prober::new(program, setup, nodes, deaths).followers()?;
     // Stores of transactions may well have no leader.
     let has_failover = found.recovery.is_some() && !found.at_once;
     (has_failover || program.dialect.transactions().is_none()).then_some(found)
@@ -71,7 +71,7 @@ fn is_slow(period: Nanos) -> bool {
 /// When the shape has faults that need virtual time, and it is not available.
 pub fn settle_time(
     program: &mut Program,
-    machine: &Machine,
+    setup: &Setup,
     requested: Option<Time>,
     shape: &mut Shape,
     deaths: &ProbeDeaths,
@@ -87,7 +87,7 @@ pub fn settle_time(
             return Err(unavailable(why));
         }
         if time == Time::Real {
-            settle_real_time(program, machine, shape);
+            settle_real_time(program, setup, shape);
         }
         return Ok(None);
     }
@@ -101,14 +101,14 @@ pub fn settle_time(
     // Nodes that may diverge temporarily need no leader.
     let is_leaderless = |found: &Followers| found.at_once && shape.claim != Claim::Linearizable;
     let followers =
-        followers(program, machine, shape.nodes, deaths).filter(|found| !is_leaderless(found));
+        followers(program, setup, shape.nodes, deaths).filter(|found| !is_leaderless(found));
     if let Some(found) = followers.filter(|found| found.period.is_some()) {
         shape.time = Time::Virtual;
         shape.period = shape.period.or(found.period);
         shape.recovery = found.recovery;
         return Ok(None);
     }
-    let isolated = match observe_isolated(program, machine, shape.nodes) {
+    let isolated = match observe_isolated(program, &setup.machine(), shape.nodes) {
         Ok(isolated) => isolated,
         Err(why) if needs_virtual => return Err(unavailable(why)),
         Err(why) => {
@@ -116,9 +116,7 @@ pub fn settle_time(
             let has_hidden_timers =
                 program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
             if !is_required
-                && (measure_real_period(program, machine, shape)
-                    || has_hidden_timers
-                    || !supported())
+                && (measure_real_period(program, setup, shape) || has_hidden_timers || !supported())
             {
                 shape.time = Time::Real;
             }
@@ -139,7 +137,7 @@ pub fn settle_time(
             .or(isolated.period())
             .or(has_service_loss.then_some(SERVICE_RETRY_INTERVAL));
     }
-    if is_required || !needs_lockstep(program, machine, shape, &isolated, deaths) {
+    if is_required || !needs_lockstep(program, setup, shape, &isolated, deaths) {
         shape.time = Time::Virtual;
     } else if shape.period.is_none() {
         program.timer_timeout /= NO_TIMERS_DIVISOR;
@@ -148,16 +146,16 @@ pub fn settle_time(
 }
 
 /// Detects the period of a program that will run in real time, if its nodes have to replicate and the shape has none.
-pub fn settle_real_time(program: &Program, machine: &Machine, shape: &mut Shape) {
+pub fn settle_real_time(program: &Program, setup: &Setup, shape: &mut Shape) {
     if shape.nodes > 1 && program.dialect.has_shared_state() {
-        measure_real_period(program, machine, shape);
+        measure_real_period(program, setup, shape);
     }
 }
 
 /// Gives a shape that has no period the one that the machine's clock shows. Returns whether the program may have timers.
-fn measure_real_period(program: &Program, machine: &Machine, shape: &mut Shape) -> bool {
+fn measure_real_period(program: &Program, setup: &Setup, shape: &mut Shape) -> bool {
     if shape.period.is_none() {
-        let Some(isolated) = observe_in_real_time(program, machine, shape.nodes) else {
+        let Some(isolated) = observe_in_real_time(program, &setup.machine(), shape.nodes) else {
             return true;
         };
         shape.period = isolated.period();
@@ -170,7 +168,7 @@ fn measure_real_period(program: &Program, machine: &Machine, shape: &mut Shape) 
 /// a doubt.
 fn needs_lockstep(
     program: &Program,
-    machine: &Machine,
+    setup: &Setup,
     shape: &Shape,
     isolated: &Observation,
     deaths: &ProbeDeaths,
@@ -190,7 +188,7 @@ fn needs_lockstep(
         timer_timeout: Duration::ZERO,
         ..program.clone()
     });
-    subject.machine = machine.clone();
+    subject.setup = setup.clone();
     subject.probe_deaths = deaths.clone();
     works_only_in_lockstep(&subject, shape)
 }

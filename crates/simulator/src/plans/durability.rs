@@ -74,7 +74,7 @@ fn add_cold_keys(plan: &mut Plan) {
 mod tests {
     use super::*;
     use crate::{
-        plans::{DataKinds, Pacing, SeededChoices, Time},
+        plans::{DataKinds, Pacing, SeededChoices, Setup, Time},
         workloads::Dialect,
     };
 
@@ -85,7 +85,12 @@ mod tests {
             left_out,
             ..Shape::of_program(dialect.clone(), 3)
         };
-        Pacing::default().generate(&shape, &mut SeededChoices::new(seed), String::new())
+        Pacing::default().generate(
+            &shape,
+            &Setup::default(),
+            &mut SeededChoices::new(seed),
+            String::new(),
+        )
     }
 
     #[test]

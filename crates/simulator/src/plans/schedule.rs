@@ -3,10 +3,8 @@
 //! A steady schedule is that of Maelstrom: each client stays at one node, requests come at an even rate, partitions
 //! alternate with a healthy network, and the final reads follow ten seconds after the last request.
 
-use std::num::NonZeroU32;
-
 use super::{
-    NetworkKind, Plan, Shape, Time, durability, faults,
+    NetworkKind, Plan, Setup, Shape, Time, durability, faults,
     generate::{self, LOCAL},
     many_siblings, rotation, servers, upgrades, virtual_servers,
 };
@@ -36,10 +34,6 @@ pub struct Pacing {
     pub fault_interval: Option<Nanos>,
     /// In a steady schedule, the number of writes after which a key is replaced by a new one.
     pub writes_per_key: Option<u32>,
-    /// The network. Namespaces get no steady plans.
-    pub network: NetworkKind,
-    /// The most nodes that are down at once. A fault that would exceed it does not happen.
-    pub max_down: Option<NonZeroU32>,
 }
 
 impl Pacing {
@@ -49,9 +43,15 @@ impl Pacing {
     /// The default for [`Pacing::writes_per_key`].
     pub const WRITES_PER_KEY: u32 = 16;
 
-    /// Draws a plan. A steady one has no faults but partitions and reordering.
-    pub fn generate(&self, shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
-        let mut plan = match (self.network, self.steady_for) {
+    /// Draws a plan. A steady one has no faults but partitions and reordering. Namespaces get no steady plans.
+    pub fn generate(
+        &self,
+        shape: &Shape,
+        setup: &Setup,
+        choices: &mut impl Choices,
+        origin: String,
+    ) -> Plan {
+        let mut plan = match (setup.network, self.steady_for) {
             (NetworkKind::Namespaces, _) => self.generate_for_servers(shape, choices, origin),
             (NetworkKind::Simulated, None) => {
                 generate::generate_mix(shape, self.balanced, choices, origin)
@@ -61,7 +61,7 @@ impl Pacing {
             }
         };
         durability::expose_losses(&mut plan, shape);
-        if self.max_down.is_some() {
+        if setup.max_down.is_some() {
             // Of the faults that begin together, only the first ones happen.
             let order = faults::shuffled(narrow(plan.faults.len() as u64), choices);
             plan.faults = order
@@ -70,13 +70,13 @@ impl Pacing {
                 .collect();
         }
         let mut plan = many_siblings::add(shape, choices.seed(), plan);
-        upgrades::add(&mut plan, shape, self.max_down, choices);
+        upgrades::add(&mut plan, shape, setup.max_down, choices);
         plan
     }
 
     /// Fits the waits of a directed plan to the network.
-    pub fn fit(&self, plan: &mut Plan, shape: &Shape) {
-        if self.network == NetworkKind::Namespaces {
+    pub fn fit(plan: &mut Plan, shape: &Shape, setup: &Setup) {
+        if setup.has_namespaces() {
             virtual_servers::set_waits(plan, shape);
         }
     }
@@ -140,8 +140,8 @@ impl Pacing {
     }
 
     /// The time after which the clients of a new plan begin no further step, however much timeouts have delayed them.
-    pub fn time_limit(&self, plan: &Plan) -> Option<Nanos> {
-        match self.network {
+    pub fn time_limit(&self, plan: &Plan, setup: &Setup) -> Option<Nanos> {
+        match setup.network {
             NetworkKind::Namespaces if plan.time == Time::Real && !plan.is_scenario() => {
                 Some(plan.end_of_faults()? + plan.settle_ns)
             }

@@ -55,6 +55,40 @@ pub struct Setup {
 }
 
 impl Setup {
+    /// That of a program's new plans, before any option is applied.
+    pub fn of_program() -> Self {
+        Self {
+            preempts_threads: true,
+            machine: Some(Machine::default()),
+            ..Self::default()
+        }
+    }
+
+    /// The part that applies to any plan, without what one plan and its saved run have added.
+    #[must_use]
+    pub fn without_results(&self) -> Self {
+        Self {
+            client_retries: false,
+            idle_faults: false,
+            checks_recovery: false,
+            had_other_rules: false,
+            test: None,
+            assumes: Vec::new(),
+            violated_pattern: None,
+            ..self.clone()
+        }
+    }
+
+    /// Its machine, or else the default one.
+    pub fn machine(&self) -> Machine {
+        self.machine.clone().unwrap_or_default()
+    }
+
+    /// Whether each node is in a network namespace.
+    pub fn has_namespaces(&self) -> bool {
+        self.network == NetworkKind::Namespaces
+    }
+
     /// Adds those of the patterns that a run can violate, unless it has them.
     pub fn add_log_patterns<'a>(&mut self, patterns: impl IntoIterator<Item = &'a LogPattern>) {
         for pattern in patterns {

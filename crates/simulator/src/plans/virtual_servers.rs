@@ -207,7 +207,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        plans::{Pacing, SeededChoices, Time},
+        plans::{Pacing, SeededChoices, Setup, Time},
         workloads::Dialect,
     };
 
@@ -219,11 +219,11 @@ mod tests {
             operations: 200,
             ..Shape::of_program(dialect.clone(), 3)
         };
-        let schedule = Pacing {
+        let setup = Setup {
             network: NetworkKind::Namespaces,
-            ..Pacing::default()
+            ..Setup::default()
         };
-        schedule.generate(&shape, &mut SeededChoices::new(seed), String::new())
+        Pacing::default().generate(&shape, &setup, &mut SeededChoices::new(seed), String::new())
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_simulator::{
-    plans::{Machine, Shape},
+    plans::{Setup, Shape},
     with_schema,
     workloads::{Dialect, Schema as _, Topology},
 };
@@ -140,12 +140,7 @@ impl Prober {
         let mut program = self.program.clone();
         program.dialect = dialect.clone();
         let nodes = self.nodes.max(Shape::NODES);
-        let mut prober = Self::new(
-            &program,
-            &Machine::default(),
-            nodes,
-            &ProbeDeaths::default(),
-        );
+        let mut prober = Self::new(&program, &Setup::default(), nodes, &ProbeDeaths::default());
         prober.choose_names();
         prober.peer_types.contains(kind)
     }

@@ -36,7 +36,7 @@ use std::{collections::BTreeSet, fs, time::Duration};
 use sibcheck_base::files::remove_folder;
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
-    plans::{LocalhostPorts, LogPattern, Machine, NetworkKind, Time},
+    plans::{Setup, Time},
     workloads::Dialect,
 };
 
@@ -59,14 +59,10 @@ const REAL_TIME_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 pub struct Prober {
     program: Program,
     nodes: u32,
-    /// Whether probes use a simulated clock, which some programs do not allow.
+    /// Whether probes use a simulated clock, which some programs and all namespaces do not allow.
     simulated: bool,
-    network: NetworkKind,
-    /// The ports on localhost, in namespaces.
-    pub localhost_ports: LocalhostPorts,
-    /// The patterns for logs. A refusal that violates one is a failure.
-    pub log_patterns: Vec<LogPattern>,
-    machine: Machine,
+    /// How the nodes are set up. A refusal that violates one of its patterns for logs is a failure.
+    pub setup: Setup,
     deaths: ProbeDeaths,
     /// Whether the program was observed never to become idle.
     never_idle: bool,
@@ -99,7 +95,7 @@ pub struct Prober {
 impl Prober {
     /// Creates a prober for a program that will be checked on this many nodes. Nothing is started yet.
     /// Nodes that die are added to `deaths`.
-    pub fn new(program: &Program, machine: &Machine, nodes: u32, deaths: &ProbeDeaths) -> Self {
+    pub fn new(program: &Program, setup: &Setup, nodes: u32, deaths: &ProbeDeaths) -> Self {
         let folder = program.folder.join("trials");
         Self {
             program: Program {
@@ -107,11 +103,8 @@ impl Prober {
                 ..program.clone()
             },
             nodes: nodes.max(1),
-            simulated: true,
-            network: NetworkKind::Simulated,
-            localhost_ports: LocalhostPorts::default(),
-            log_patterns: Vec::new(),
-            machine: machine.clone(),
+            simulated: !setup.has_namespaces(),
+            setup: setup.clone(),
             deaths: deaths.clone(),
             never_idle: false,
             is_busy_polling: false,
@@ -128,12 +121,6 @@ impl Prober {
             inconclusive: None,
             paused: None,
         }
-    }
-
-    /// Sets the network of the next probes. In namespaces they run in real time.
-    pub fn use_network(&mut self, network: NetworkKind) {
-        self.end();
-        (self.network, self.simulated) = (network, network == NetworkKind::Simulated);
     }
 
     /// Runs the next probes in real time, since the program is known never to become idle.
@@ -262,9 +249,10 @@ impl Prober {
             self.started += 1;
             let folder = program.folder.join(self.started.to_string());
             let ids = MessageIds::new(&program.dialect, needs_ids);
-            let create =
-                || program.create_network(self.nodes, &folder, &self.localhost_ports, Time::Real);
-            let namespaces = (self.network == NetworkKind::Namespaces).then(create);
+            let create = || {
+                program.create_network(self.nodes, &folder, &self.setup.localhost_ports, Time::Real)
+            };
+            let namespaces = self.setup.has_namespaces().then(create);
             let namespaces = namespaces.transpose().map_err(|error| {
                 let failure =
                     NodeFailure::with_message(FailureKind::Start, error.to_string(), None);
@@ -272,7 +260,7 @@ impl Prober {
             })?;
             ProbeCluster::start(
                 &program,
-                &self.machine,
+                &self.setup.machine(),
                 self.nodes,
                 (&folder, namespaces.map(|(namespaces, _)| namespaces)),
                 self.simulated,
@@ -308,14 +296,14 @@ impl Prober {
             failure = program.with_missing_files(failure);
         }
         if self.simulated {
-            failure = super::machine::with_date(failure, self.machine.date);
+            failure = super::machine::with_date(failure, self.setup.machine().date);
         }
         Err(ProbeError::NotStarted(failure))
     }
 
     /// The response timeout on the cluster's clock.
     fn response_timeout(&self) -> Duration {
-        if self.simulated || self.network == NetworkKind::Namespaces {
+        if self.simulated || self.setup.has_namespaces() {
             RESPONSE_TIMEOUT
         } else {
             self.program.response_timeout

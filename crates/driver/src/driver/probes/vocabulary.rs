@@ -124,7 +124,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             codec: W::Codec::new(schema, &names, 1, values),
             names,
             timeout: prober.response_timeout(),
-            log_patterns: prober.log_patterns.clone(),
+            log_patterns: prober.setup.log_patterns.clone(),
             target: 0,
             requests: 0,
             sends_cas: true,

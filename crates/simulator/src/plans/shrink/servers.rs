@@ -193,7 +193,7 @@ mod tests {
     use super::super::{ShrinkHints, tests::shrink};
     use super::*;
     use crate::{
-        plans::{NetworkKind, Pacing, Plan, SeededChoices, Shape},
+        plans::{NetworkKind, Pacing, Plan, SeededChoices, Setup, Shape},
         simulation::FaultName,
         workloads::Dialect,
     };
@@ -205,11 +205,12 @@ mod tests {
             time: Time::Virtual,
             ..Shape::of_program(Dialect::LinKv, 3)
         };
-        let schedule = Pacing {
+        let setup = Setup {
             network: NetworkKind::Namespaces,
-            ..Pacing::default()
+            ..Setup::default()
         };
-        let plan = schedule.generate(&shape, &mut SeededChoices::new(1), String::new());
+        let plan =
+            Pacing::default().generate(&shape, &setup, &mut SeededChoices::new(1), String::new());
         let hints = ShrinkHints {
             suspects: vec![[(0, 0), (1, 0)].into()],
             ..ShrinkHints::default()
@@ -223,7 +224,7 @@ mod tests {
                     .any(|link| link.to == follower && link.latency.longest() > GAP);
                 (lags && plan.clients.get(1)?[0].node == follower).then(ShrinkHints::default)
             };
-            let shrunk = shrink(schedule.network, plan.clone(), &hints, fails, |tries| {
+            let shrunk = shrink(setup.network, plan.clone(), &hints, fails, |tries| {
                 tries < 7
             });
             assert_eq!(shrunk.plan.size(), (2, 0));
@@ -237,11 +238,12 @@ mod tests {
             operations: 400,
             ..Shape::of_program(Dialect::LinKv, 3)
         };
-        let schedule = Pacing {
+        let setup = Setup {
             network: NetworkKind::Namespaces,
-            ..Pacing::default()
+            ..Setup::default()
         };
-        let plan = schedule.generate(&shape, &mut SeededChoices::new(1), String::new());
+        let plan =
+            Pacing::default().generate(&shape, &setup, &mut SeededChoices::new(1), String::new());
         let fault = plan.faults[2].clone();
         let lines = TimedScript::new(&plan, &ShrinkHints::default()).lines;
         let line = lines.iter().find(|line| line.at > fault.begin_ns).unwrap();
@@ -250,7 +252,7 @@ mod tests {
             ..ShrinkHints::default()
         };
         let fails = |_: &Plan| Some(ShrinkHints::default());
-        let excerpt = shrink(schedule.network, plan, &hints, fails, |tries| tries < 1).plan;
+        let excerpt = shrink(setup.network, plan, &hints, fails, |tries| tries < 1).plan;
         assert!(excerpt.operations() <= 2);
         let [kept] = &excerpt.faults[..] else {
             panic!("{:?}", excerpt.faults)
