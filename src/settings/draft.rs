@@ -8,7 +8,7 @@ use sibcheck_campaign::{
 };
 use sibcheck_driver::{
     driver::{ProbeDeaths, Program, Support, Vocabulary},
-    program_under_test::{Logging, ProgramUnderTest, pace_clients},
+    program_under_test::{Logging, ProgramUnderTest, has_side_channel, pace_clients},
 };
 use sibcheck_simulator::{
     plans::{DataKinds, Setup, Shape, Time},
@@ -94,12 +94,26 @@ impl Draft {
         !self.declared.has_size() && !self.is_restless && self.shape.conditions.rate.is_none()
     }
 
+    /// A subject for probes that are whole runs. Nodes that die in them are added to `deaths`.
+    fn subject_of_probes(&self, deaths: &ProbeDeaths) -> ProgramUnderTest {
+        let mut subject = ProgramUnderTest::new(self.program.clone());
+        subject.setup = self.setup.clone();
+        subject.probe_deaths = deaths.clone();
+        subject
+    }
+
+    /// Probes whether its nodes share their state past the network, if its verdicts depend on that.
+    pub(super) fn detect_side_channel(&mut self, deaths: &ProbeDeaths) {
+        self.setup.has_side_channel = self.program.dialect.observes_replicas()
+            && self.shape.nodes > 1
+            && !self.setup.has_namespaces()
+            && has_side_channel(&self.subject_of_probes(deaths), &self.shape);
+    }
+
     /// Probes whether its clients have to slow down, unless the size or the time of runs is declared.
     pub(super) fn pace_clients(&mut self, deaths: &ProbeDeaths) {
         if self.has_free_size() && self.declared.time().is_none() {
-            let mut subject = ProgramUnderTest::new(self.program.clone());
-            subject.setup = self.setup.clone();
-            subject.probe_deaths = deaths.clone();
+            let subject = self.subject_of_probes(deaths);
             let period = self.shape.period;
             pace_clients(&subject, &mut self.shape);
             self.is_paced = self.shape.period != period;

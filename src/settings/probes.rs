@@ -295,6 +295,7 @@ impl Probes {
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
         self.observe(&mut draft, Topic::Time, Self::time)?;
+        draft.detect_side_channel(&self.deaths);
         if draft.shape.has_leader()
             && !draft.is_restless
             && draft.topics[&Topic::Time] != Fact::Declared

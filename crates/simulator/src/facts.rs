@@ -33,11 +33,13 @@ pub enum Fact {
     LostCommits,
     /// A replay tested the pattern which its plan once violated.
     RetestedPattern,
+    /// A node knew of a write that no message had carried to it.
+    SideChannel,
 }
 
 impl Fact {
     /// All facts.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::ServiceRequest,
         Self::StaleSeqKv,
         Self::StaleLwwKv,
@@ -53,6 +55,7 @@ impl Fact {
         Self::Oversized,
         Self::LostCommits,
         Self::RetestedPattern,
+        Self::SideChannel,
     ];
 
     /// Its name among the situations of a report. Saved reports of shards have these names.
@@ -75,6 +78,7 @@ impl Fact {
             Self::Oversized => "runs that ended at their limit of messages and bytes",
             Self::LostCommits => "runs that lost a committed offset",
             Self::RetestedPattern => "runs that tested the violated pattern",
+            Self::SideChannel => "runs in which a write reached a node past the network",
         }
     }
 }

@@ -6,7 +6,8 @@
 use std::{fs, path::PathBuf};
 
 use crate::support::{
-    CommandOutput, check_test_node, check_test_node_from, empty_folder, have, run_args, search,
+    CommandOutput, check_test_node, check_test_node_from, empty_folder, have, root, run_args,
+    run_line, search,
 };
 
 const REPLICA: &str = include_str!("../../../examples/dialects/replica.toml");
@@ -69,6 +70,31 @@ fn correct_stores_pass_and_say_what_was_not_checked() {
         ("SharedFiles", false),
     ];
     assert_correct(&search::sample(4, others), 1, RUNS);
+}
+
+#[test]
+fn a_lone_scenario_accuses_no_store_that_shares_files() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("replicas-lone-scenario");
+    fs::write(folder.join("dialect.toml"), REPLICA).unwrap();
+    let scenario = "put k a via n1\nput k b via n2\nput k c via n3\n";
+    fs::write(
+        folder.join("split.scenario"),
+        format!("partition n1\n{scenario}"),
+    )
+    .unwrap();
+    let replay = |class: &str| {
+        let node = root().join("tests/fixtures/nodes/replicas.py");
+        let bin = format!("python3 -S {} {class}", node.display());
+        let flags = format!("--dialect ./dialect.toml --nodes 3 --bin '{bin}'");
+        run_line(&folder, &format!("replay split.scenario {flags}"))
+    };
+    replay("OneWinner").expect(1, &["sibling preservation"]);
+    replay("SharedFiles").expect(0, &[]);
+    let plan = fs::read_to_string(folder.join("sibcheck-results/replays/split.2/plan.json"));
+    assert!(plan.unwrap().contains("has_side_channel"));
 }
 
 #[test]

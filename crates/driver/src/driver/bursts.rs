@@ -13,7 +13,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Allows each node a preemption for a client's request, since that makes work for its peers, too.
     pub(super) fn schedule_preemptions(&mut self) {
-        if self.preempts_threads {
+        if self.setup.preempts_threads {
             let processes = self
                 .members
                 .iter_mut()

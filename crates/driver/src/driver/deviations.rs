@@ -177,9 +177,6 @@ pub struct ProtocolObservations {
     first: Mutex<[Option<String>; Deviation::ALL.len()]>,
     /// Some request of a client got a response.
     pub(super) has_responded: AtomicBool,
-    /// In some run, a node knew of a write that no message had carried to it. Runs share this at once, so that a probe
-    /// tells all others.
-    pub(super) has_side_channel: Arc<AtomicBool>,
     /// The program was given the full real time for its timers, and wrote nothing.
     pub(super) no_timers: AtomicBool,
     /// In lockstep, a node was given real time to respond, and wrote nothing.
@@ -202,7 +199,6 @@ impl ProtocolObservations {
         let copy = |flag: &AtomicBool| AtomicBool::new(flag.load(Ordering::Relaxed));
         Self {
             ignores_eof: Arc::clone(&self.ignores_eof),
-            has_side_channel: Arc::clone(&self.has_side_channel),
             has_responded: copy(&self.has_responded),
             no_timers: copy(&self.no_timers),
             wait_failed: copy(&self.wait_failed),

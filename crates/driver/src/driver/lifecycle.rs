@@ -295,7 +295,7 @@ impl<W: Workload> External<'_, W> {
         options.tap = self.reconnect(node);
         options.role = match options.tap {
             Some(_) => Role::Server,
-            None if self.preempts_threads => Role::PreemptibleNode,
+            None if self.setup.preempts_threads => Role::PreemptibleNode,
             None => Role::Node,
         };
         let mut process = Process::spawn(&launch, &options)?;

@@ -92,7 +92,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
     nodes::Usage,
-    plans::{Plan, Time},
+    plans::{Plan, Setup, Time},
     runner::Shortfall,
     simulation::{FaultRules, Nanos},
     workloads::{Codec, Topology, Workload},
@@ -183,8 +183,8 @@ pub struct External<'p, W: Workload> {
     crashed: Vec<(u32, Option<u64>)>,
     /// Whether nodes receive all messages of one time before they are allowed to become idle.
     batched: bool,
-    /// Whether threads are preempted, in virtual time.
-    pub(crate) preempts_threads: bool,
+    /// How the nodes are set up for this plan.
+    pub(crate) setup: Setup,
     /// Which nodes are neighbours.
     topology: Topology,
     /// The services that nodes may call.
@@ -265,7 +265,7 @@ impl<'p, W: Workload> External<'p, W> {
             starts: 0,
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
-            preempts_threads: false,
+            setup: Setup::default(),
             topology: plan.topology,
             services: Services::new(plan.network.seed),
             operator_requests: 0,

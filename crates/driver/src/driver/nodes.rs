@@ -1,7 +1,5 @@
 //! The interfaces through which the runner drives the processes of a program.
 
-use std::sync::atomic::Ordering;
-
 use serde_json::Value as Json;
 use sibcheck_base::{random::stable_hash, time::nanos};
 use sibcheck_clocks::Actor;
@@ -30,6 +28,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
                 Transport::Routed(_) => PeerNetwork::OwnSockets,
                 Transport::Relayed(_) => PeerNetwork::RelayedSockets,
             },
+            has_side_channel: self.setup.has_side_channel,
             in_real_time: self.time.is_real(),
             quiet_period: self.quiet_period,
         }
@@ -146,7 +145,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         facts.note(Fact::Slow, self.timed_out);
         facts.note(
             Fact::Preempted,
-            self.preempts_threads && self.have_threads(),
+            self.setup.preempts_threads && self.have_threads(),
         );
         NodeStatistics {
             facts,
@@ -186,15 +185,6 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
 
     fn used_services(&self) -> bool {
         self.services.requests() > 0
-    }
-
-    fn had_side_channel(&self) -> bool {
-        self.tolerated.has_side_channel.load(Ordering::Relaxed)
-    }
-
-    fn note_side_channel(&self) {
-        let known = &self.tolerated.has_side_channel;
-        known.store(true, Ordering::Relaxed);
     }
 
     fn place_annotations(&mut self, position: usize, now: Nanos) {

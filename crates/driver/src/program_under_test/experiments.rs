@@ -164,6 +164,12 @@ pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) 
 /// The number of writes in such a run.
 const PROBE_WRITES: usize = 4;
 
+/// Whether a write reaches a node that a partition cuts off from it. Few other runs can show that.
+pub fn has_side_channel(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    observe(subject, &split_plan(shape), false)
+        .is_ok_and(|(observed, _)| observed.run.record.facts.has(Fact::SideChannel))
+}
+
 /// The number of writes after which a program that persists its state must have changed a file.
 const PERSISTED_WRITES: usize = 20;
 

@@ -16,7 +16,7 @@ mod subject;
 mod time;
 
 pub use contention::pace_clients;
-pub use experiments::Experiment;
+pub use experiments::{Experiment, has_side_channel};
 pub use facts::ProgramFacts;
 pub use log_checks::LogChecks;
 pub use logging::Logging;
@@ -327,7 +327,7 @@ impl ProgramUnderTest {
         });
         nodes.fault_rules.max_down = if is_probe { None } else { self.setup.max_down };
         nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
-        nodes.preempts_threads = self.setup.preempts_threads && plan.allows_preemption();
+        nodes.setup = self.setup(plan);
         nodes.usage.free_bytes = if self.is_replay {
             u64::MAX
         } else {
@@ -339,7 +339,7 @@ impl ProgramUnderTest {
         };
         match purpose {
             Purpose::Search if !self.is_replay => {
-                nodes.time_limit = self.schedule.time_limit(plan, &self.setup)
+                nodes.time_limit = self.schedule.time_limit(plan, &self.setup);
             }
             Purpose::Shrink => nodes.shorten_waits(),
             Purpose::Search | Purpose::Repeat => {}

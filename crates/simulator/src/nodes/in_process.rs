@@ -246,6 +246,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
                 ..FaultRules::default()
             },
             network: PeerNetwork::Simulated,
+            has_side_channel: false,
             in_real_time: false,
             quiet_period: None,
         }

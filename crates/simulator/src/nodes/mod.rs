@@ -85,6 +85,8 @@ pub struct Capabilities<B> {
     pub fault_rules: FaultRules,
     /// What carries the messages between the nodes.
     pub network: PeerNetwork,
+    /// Whether the nodes also share their state past that network, as through files.
+    pub has_side_channel: bool,
     /// Whether the run takes place in real time.
     pub in_real_time: bool,
     /// If the first final reads are to decide: the minimum time for which the healed nodes get no requests before them.

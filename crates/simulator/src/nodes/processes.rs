@@ -72,12 +72,6 @@ pub trait Processes<M> {
     /// Whether a node has sent a request to a service, such as `seq-kv`.
     fn used_services(&self) -> bool;
 
-    /// Whether an earlier run has shown that the program's nodes share their state past the simulated network.
-    fn had_side_channel(&self) -> bool;
-
-    /// Notes that this run has shown it.
-    fn note_side_channel(&self);
-
     /// Called after the nodes have acted, with the number of events that the trace had by then, and the time.
     fn place_annotations(&mut self, position: usize, now: Nanos);
 

@@ -25,6 +25,9 @@ pub struct Setup {
     /// Whether the seed preempts the threads of a program.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub preempts_threads: bool,
+    /// Whether the nodes of a program share their state past the simulated network, so that their replicas cannot be observed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_side_channel: bool,
     /// Whether its faults had no effect in the run that was saved with it, so that its failure does not need one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub idle_faults: bool,

@@ -9,7 +9,7 @@ use sibcheck_checkers::history::{OpId, Status};
 
 use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
 use crate::{
-    nodes::{Nodes, Output, PeerNetwork, Processes},
+    nodes::{Nodes, Output, PeerNetwork},
     plans::{PlanStep, Time},
     simulation::{Address, Nanos},
     workloads::{Channels, Clients, Inspection, ReplicaObserver, Workload},
@@ -162,22 +162,10 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         }
     }
 
-    /// Adds what was observed of replicas to the history. Few runs can show a side channel, so the program remembers one.
-    pub(super) fn attach_observations(&mut self) {
-        let channels = self.channels();
-        let clients = &mut self.client_state;
-        if clients.attach_observations(&mut self.history, channels)
-            && let Some(processes) = self.nodes.processes()
-        {
-            processes.note_side_channel();
-        }
-    }
-
     /// How the nodes have shared their state.
-    fn channels(&self) -> Channels {
-        let processes = self.nodes.processes();
+    pub(super) fn channels(&self) -> Channels {
         if self.capabilities.network == PeerNetwork::OwnSockets
-            || processes.is_some_and(Processes::had_side_channel)
+            || self.capabilities.has_side_channel
         {
             Channels::Unknown
         } else if self.nodes_used_services() {

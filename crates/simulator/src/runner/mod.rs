@@ -500,7 +500,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
             .collect();
         faults.truncate(self.plan.faults.len());
-        self.attach_observations();
+        let channels = self.channels();
+        let has_side_channel = self
+            .client_state
+            .attach_observations(&mut self.history, channels);
         self.history.tables = self.client_state.tables();
         let NodeStatistics {
             situations,
@@ -513,6 +516,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             Fact::SeveralDown,
             self.simulation.had_several_down && self.nodes.processes().is_some(),
         );
+        facts.note(Fact::SideChannel, has_side_channel);
         facts.note(Fact::StayedDown, self.internal.stays_down);
         let mut run = Run {
             planned: self.planned,

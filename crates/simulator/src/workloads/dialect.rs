@@ -337,6 +337,11 @@ impl Dialect {
         !matches!(self.model(), Some(Model::Echo | Model::UniqueIds))
     }
 
+    /// Whether its writes carry no context, so that runs observe what each replica holds.
+    pub fn observes_replicas(&self) -> bool {
+        matches!(self.schema(), AnySchema::Siblings(schema) if schema.contexts() == siblings::Contexts::Absent)
+    }
+
     /// Whether clients use several keys. If not, there is a single object.
     pub fn has_keys(&self) -> bool {
         with_schema!(self.schema(), W, schema => schema.has_keys())
