@@ -76,7 +76,7 @@ pub use status::{ClusterStatus, StartingNode};
 pub use timers::PERIODS;
 pub use timers::why_no_virtual_time;
 pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, observe_in_real_time, observe_isolated};
-use wire::Packet;
+pub(crate) use wire::Packet;
 pub use wire::Wire;
 pub use working_files::WorkingFiles;
 

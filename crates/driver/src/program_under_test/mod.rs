@@ -9,6 +9,7 @@ mod facts;
 mod log_checks;
 mod logging;
 mod quiet_reads;
+mod run;
 mod servers;
 mod shortfalls;
 mod statistics;
@@ -23,46 +24,19 @@ pub use logging::Logging;
 pub use time::{NeedsVirtualTime, may_follow_leader, settle_real_time, settle_time};
 
 use std::{
-    any::Any,
-    fs, io,
-    path::{Path, PathBuf},
+    fs,
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
-    thread,
-    time::Duration,
 };
 
-use sibcheck_base::{
-    files::{create_folder, remove_folder},
-    outside,
-    registry::lock,
-};
-use sibcheck_campaign::{
-    Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject, check_run, logs::LogViolation,
-};
-use sibcheck_checkers::{Claim, Outcome, collections, history::Status};
-use sibcheck_process::{self as process, CpuPin};
-use sibcheck_simulator::{
-    facts::Fact,
-    plans::{Pacing, Plan, Setup, Time},
-    runner,
-    simulation::Nanos,
-    with_schema,
-    workloads::Workload,
-};
+use sibcheck_base::registry::lock;
+use sibcheck_campaign::{Breach, ObservedRun, Purpose, RunError, Subject};
+use sibcheck_process as process;
+use sibcheck_simulator::plans::{Pacing, Plan, Setup, Time};
 
-use crate::driver::{
-    BadNames, External, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program,
-    ProtocolObservations,
-};
-
-/// How much later than a node this process may get the signal that ends their job.
-const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
-
-/// How often nodes may send each text of a plan before that counts towards the limit of bytes. Saved plans have no such limit.
-const FREE_COPIES: u64 = 1_000;
+use crate::driver::{BadNames, FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program};
 
 /// The start of a process costs about as much as this many messages and timers.
 const START_COST: u64 = 600;
@@ -254,227 +228,6 @@ impl ProgramUnderTest {
         }
         Ok(observed)
     }
-
-    /// Runs a plan in the folder of the run with this number.
-    fn run_in_folder(
-        &self,
-        plan: &Plan,
-        purpose: Purpose,
-        number: u64,
-        stats: &mut ProgramFacts,
-    ) -> Result<ObservedRun, RunError> {
-        let folder = self.program.folder.join(format!("run-{number}"));
-        let schema = self.program.dialect.schema();
-        let run = |quiet_period, stats: &mut ProgramFacts| with_schema!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
-        let observed = run(None, stats)?;
-        // Nodes that converge after a silent wait do have timers, which fired before it.
-        if purpose == Purpose::Search && has_converged(&observed.run) {
-            stats.tolerated.expect_timers();
-        }
-        // Real servers have not promised to converge within Maelstrom's time.
-        if self.setup.has_namespaces() {
-            return Ok(observed);
-        }
-        let Some(period) = quiet_reads::period_for_rerun(plan, &observed) else {
-            return Ok(observed);
-        };
-        let rerun = run(Some(period), &mut stats.carry_over())?;
-        Ok(if rerun.is_violation() {
-            rerun
-        } else {
-            observed
-        })
-    }
-
-    /// Creates the folder and the network of a run's nodes.
-    fn create_nodes<'p, W: Workload>(
-        &'p self,
-        schema: &'p W::Schema,
-        plan: &'p Plan,
-        folder: &Path,
-        tolerated: &'p ProtocolObservations,
-    ) -> Result<External<'p, W>, RunError> {
-        // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
-        // find old data.
-        remove_folder(folder).map_err(|error| io_error("remove", folder, &error))?;
-        create_folder(folder).map_err(|error| io_error("create", folder, &error))?;
-        let mut nodes = External::new(&self.program, schema, tolerated, plan, folder.to_owned());
-        if self.setup.has_namespaces() {
-            nodes
-                .use_namespaces(plan, &self.setup.localhost_ports)
-                .map_err(|error| RunError::Machine(error.to_string()))?;
-        }
-        Ok(nodes)
-    }
-
-    /// Sets the machine of a run's nodes, how they are scheduled, and for how long.
-    fn set_up<W: Workload>(
-        &self,
-        nodes: &mut External<'_, W>,
-        plan: &Plan,
-        purpose: Purpose,
-        known: &ProgramFacts,
-    ) {
-        let is_probe = known.is_probe;
-        nodes.use_machine(&self.setup.machine(), plan, is_probe);
-        if known.watches_files {
-            nodes.watch_files();
-        }
-        nodes.check_logs(if is_probe {
-            &[]
-        } else {
-            &self.log_checks.patterns
-        });
-        nodes.fault_rules.max_down = if is_probe { None } else { self.setup.max_down };
-        nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
-        nodes.setup = self.setup(plan);
-        nodes.usage.free_bytes = if self.is_replay {
-            u64::MAX
-        } else {
-            let lengths = plan
-                .values
-                .iter()
-                .filter_map(|value| Some(value.as_str()?.len() as u64));
-            FREE_COPIES * lengths.sum::<u64>()
-        };
-        match purpose {
-            Purpose::Search if !self.is_replay => {
-                nodes.time_limit = self.schedule.time_limit(plan, &self.setup);
-            }
-            Purpose::Shrink => nodes.shorten_waits(),
-            Purpose::Search | Purpose::Repeat => {}
-        }
-    }
-
-    fn run_as<W: Workload>(
-        &self,
-        schema: &W::Schema,
-        plan: &Plan,
-        (purpose, quiet_period): (Purpose, Option<Nanos>),
-        (folder, stats): (PathBuf, &mut ProgramFacts),
-    ) -> Result<ObservedRun, RunError> {
-        let mut nodes = self.create_nodes::<W>(schema, plan, &folder, &stats.tolerated)?;
-        nodes.quiet_period = quiet_period;
-        self.set_up(&mut nodes, plan, purpose, stats);
-        let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
-        let (mut recorded, recording) = runner::drive_recorded(plan, &mut nodes);
-        let history = &recorded.history;
-        nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
-        add_situations(&mut recorded.run, &mut nodes);
-        let has_lost_commits = self.excuse_lost_commits(plan, &mut recorded.history);
-        recorded.run.facts.note(Fact::LostCommits, has_lost_commits);
-        stats.has_threads |= nodes.have_threads();
-        recorded.run.shortfalls = self.shortfalls(plan, &nodes);
-        nodes.finish();
-        drop(pin);
-        let (log_counts, log_violation) = nodes.log_results();
-        let is_retested = self.log_checks.is_retested_by(&log_counts);
-        recorded.run.facts.note(Fact::RetestedPattern, is_retested);
-        recorded.run.shortfalls.append(&mut nodes.shortfalls);
-        if let Some(behaviours) = &mut stats.behaviours {
-            *behaviours = recording.behaviours(plan.nodes, &nodes);
-        }
-        let counts = ProgramFacts::of_nodes(&nodes, plan, &recorded.run);
-        let mut failure = nodes.failure_on(&self.setup.machine());
-        let busy = failure.take_if(|failure| failure.kind() == FailureKind::BusyMachine);
-        recorded.run.machine_was_busy = busy.is_some();
-        // The search reports a death that a fault has caused, with the promise that it needs.
-        let is_calm = recorded.run.faults.iter().all(|it| it.began.is_none());
-        if let Some(failure) = failure.as_ref().filter(|_| stats.is_probe && is_calm) {
-            let request = nodes.status.last_request();
-            self.probe_deaths.record(failure, request);
-        }
-        let breach = gravest(failure, log_violation, &recorded.run);
-        let is_interrupted = breach
-            .as_ref()
-            .is_some_and(|breach| self.is_interruption(breach, purpose));
-        // The trace needs the names of the history.
-        let client_names = recorded.history.clients.clone();
-        let node_names = recorded.history.nodes.clone();
-        let mut run = check_run::<W>(plan, recorded)?;
-        let is_search = purpose == Purpose::Search;
-        if is_search {
-            let sites = &mut stats.crash_sites;
-            sites.add_run(plan, &run, &nodes.file_operations, counts.cost);
-        }
-        let (of_machine, mut breach) = match breach {
-            Some(Breach::Node(failure)) if failure.is_of_machine() => {
-                (Some(failure.without_place()), None)
-            }
-            breach => (None, breach.or_else(|| Breach::of_recovery(&run))),
-        };
-        if self.demands_all_levels.load(Ordering::Relaxed) {
-            run.demand_all_levels();
-        }
-        let found = run.history.verdict().outcome == Outcome::Violated
-            || of_machine.is_some()
-            || breach.is_some();
-        let logging = if is_search { self.logging } else { None };
-        let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
-        let (mut trace, logs, files) = if kept {
-            (
-                recording.trace(&client_names, &node_names, &nodes),
-                nodes.logs(),
-                self.program.final_files(&folder, plan.nodes),
-            )
-        } else {
-            Default::default()
-        };
-        if let Some(logging) = logging {
-            logging.log(&trace, &logs);
-        }
-        if kept && self.is_annotated {
-            trace = nodes.annotate(trace);
-        }
-        // Ends the processes before their folders are removed.
-        drop(nodes);
-        self.program.find_data(&folder, plan.nodes);
-        stats.merge(counts);
-        let node_failed = !is_interrupted
-            && matches!(&breach, Some(Breach::Node(failure)) if failure.kind() != FailureKind::Restless);
-        let keeps_folder = is_search && node_failed;
-        if !keeps_folder {
-            breach = breach.map(Breach::without_place);
-            remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
-        }
-        if is_interrupted {
-            return Err(RunError::Interrupted);
-        }
-        if let Some(failure) = of_machine
-            && run.history.verdict().outcome != Outcome::Violated
-        {
-            return Err(RunError::Machine(failure.to_string()));
-        }
-        if is_search && quiet_period.is_none() || self.log_checks.is_of_replay {
-            self.log_checks.add(&log_counts);
-        }
-        Ok(ObservedRun {
-            run,
-            trace,
-            logs,
-            files,
-            breach,
-        })
-    }
-
-    /// Excuses the lost commits in a history with a steady schedule, which gets Maelstrom's verdict. Returns whether it had any.
-    fn excuse_lost_commits(&self, plan: &Plan, history: &mut dyn Any) -> bool {
-        self.schedule.steady_for.is_some()
-            && plan.claim == Claim::Eventual
-            && history
-                .downcast_mut()
-                .is_some_and(collections::excuse_lost_commits)
-    }
-
-    /// Whether a breach is only an interruption. Any is after a signal, since Slurm and systemd signal the nodes too.
-    fn is_interruption(&self, breach: &Breach, purpose: Purpose) -> bool {
-        // Shrinking repeats a failure many times, and cannot make a new finding.
-        if purpose == Purpose::Search || purpose == Purpose::Repeat && self.is_replay {
-            thread::sleep(MAX_SIGNAL_DELAY);
-        }
-        self.program.interrupt.signal().is_some()
-            || breach.node_failure().map(NodeFailure::kind) == Some(FailureKind::Interrupted)
-    }
 }
 
 impl Drop for ProgramUnderTest {
@@ -482,43 +235,4 @@ impl Drop for ProgramUnderTest {
         // This fails if something was kept in the folder, which is intended.
         let _ = fs::remove_dir(&self.program.folder);
     }
-}
-
-/// The breach of a run. A violation in the logs outranks the failure of a node that has started.
-fn gravest(
-    failure: Option<NodeFailure>,
-    violation: Option<LogViolation>,
-    run: &runner::Run,
-) -> Option<Breach> {
-    let is_decisive = |failure: &NodeFailure| {
-        failure.is_of_machine()
-            || failure.kind() == FailureKind::Interrupted
-            || run.steps.is_empty()
-    };
-    match violation {
-        Some(violation) if !failure.as_ref().is_some_and(is_decisive) => {
-            Some(Breach::Log(violation.into()))
-        }
-        _ => failure.map(Breach::Node),
-    }
-}
-
-/// Adds the situations that limit or extend what a run has shown.
-fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
-    run.facts
-        .note(Fact::UnseenTimers, nodes.detect_unseen_timers());
-    run.facts.note(Fact::Oversized, run.cut_short.is_some());
-}
-
-/// Whether all final reads of a run have succeeded, and none is wrong.
-fn has_converged(run: &CheckedRun) -> bool {
-    let mut final_reads = run.operations().skip(run.record.first_final_read);
-    !run.violates(None) && final_reads.all(|read| read.status == Status::Ok)
-}
-
-fn io_error(what: &str, folder: &Path, error: &io::Error) -> RunError {
-    RunError::Machine(format!(
-        "failed to {what} {}: {error}",
-        outside::path(folder)
-    ))
 }
