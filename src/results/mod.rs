@@ -93,6 +93,12 @@ pub(crate) fn write_folder(
         if is_foreign(&folder) || files.iter().any(differs) {
             continue;
         }
+        let plans = files
+            .iter()
+            .filter(|(file, _)| Path::new(file).ends_with(PLAN_FILE));
+        for (plan, _) in plans {
+            remove_files_of_nodes(&folder.join(plan).with_file_name(""))?;
+        }
         for (file, content) in files {
             let path = folder.join(file);
             if !path.exists() || may_differ(file) {
@@ -104,6 +110,17 @@ pub(crate) fn write_folder(
         return Ok(folder);
     }
     Err(io::Error::other("there are too many results already"))
+}
+
+/// Removes what the nodes of an equal run have left in its folder, since another run may lack some of these files.
+fn remove_files_of_nodes(folder: &Path) -> io::Result<()> {
+    for entry in std::fs::read_dir(folder).into_iter().flatten() {
+        let path = entry?.path();
+        if path.extension() == Some(FILES_EXTENSION.as_ref()) {
+            files::remove_folder(&path)?;
+        }
+    }
+    Ok(())
 }
 
 /// Lets git ignore the default folder, if it exists. One that the user names may hold other files.
@@ -169,4 +186,24 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Ve
     files.extend(logs.map(|(node, log)| (format!("{node}.{LOG_EXTENSION}"), log.clone())));
     files.extend_from_slice(of_nodes);
     Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_base::temporary::Temporary;
+
+    use super::*;
+
+    #[test]
+    fn a_reused_folder_has_only_the_later_files_of_nodes() {
+        let results = Temporary::new("results").unwrap();
+        let save = |of_node: &str| {
+            let files = [PLAN_FILE, of_node].map(|name| (name.to_owned(), b"{}".to_vec()));
+            write_folder(results.path(), "run", &files, |_| false).unwrap()
+        };
+        let folder = save("n1.files/17.tmp");
+        assert_eq!(save("n2.files/23.tmp"), folder);
+        assert!(folder.join("n2.files/23.tmp").exists());
+        assert!(!folder.join("n1.files").exists());
+    }
 }

@@ -250,15 +250,21 @@ impl ProgramUnderTest {
             || of_machine.is_some()
             || breach.is_some();
         let logging = if is_search { self.logging } else { None };
-        let kept = found || purpose == Purpose::Repeat || logging.is_some() || stats.is_watched;
-        let (mut trace, logs, files) = if kept {
+        let is_wanted = found || purpose == Purpose::Repeat || stats.is_watched;
+        let kept = is_wanted || logging.is_some();
+        let (mut trace, logs) = if kept {
             (
                 recording.trace(&client_names, &node_names, &nodes),
                 nodes.logs(),
-                self.program.final_files(&folder, plan.nodes),
             )
         } else {
             Default::default()
+        };
+        // The smallest plan is run again before it is saved.
+        let files = if is_wanted && purpose != Purpose::Shrink {
+            self.program.final_files(&folder, plan.nodes)
+        } else {
+            Vec::new()
         };
         if let Some(logging) = logging {
             logging.log(&trace, &logs);
