@@ -41,8 +41,14 @@ fn a_handler_may_yield_thirty_thousand_times() {
 #[test]
 fn the_stderr_of_a_silent_node_is_printed() {
     if have("python3") {
-        check_demanding_node("loses_reader 9999", "--runs 1")
-            .expect(4, &["has not read its input", "KeyError: 'missing field'"]);
+        check_demanding_node("loses_reader 9999", "--runs 1").expect(
+            4,
+            &[
+                "has not read its input",
+                "never returns",
+                "KeyError: 'missing field'",
+            ],
+        );
     }
 }
 

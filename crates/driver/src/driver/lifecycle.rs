@@ -358,12 +358,14 @@ impl<W: Workload> External<'_, W> {
         expectation: &str,
     ) {
         let evidence = (self.members[node as usize].sent_to_peer, self.any_stalled());
-        let silence = match self.members[node as usize].process.take() {
+        let has_started = self.members[node as usize].is_ready();
+        let mut silence = match self.members[node as usize].process.take() {
             Some(mut process) => Silence::diagnose(&mut process, evidence, |message| {
                 self.is_awaited(node, message)
             }),
             None => Silence::default(),
         };
+        silence.has_started = has_started;
         let failure = silence.failure(kind, self.names[node as usize].as_str(), what, expectation);
         self.failure.get_or_insert(failure);
     }

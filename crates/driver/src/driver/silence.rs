@@ -36,6 +36,8 @@ pub(super) struct Silence {
     stderr: String,
     /// Where its server listened, if it is in namespaces.
     listeners: Option<Vec<String>>,
+    /// Whether it had responded to `init`.
+    pub(super) has_started: bool,
 }
 
 impl Silence {
@@ -78,6 +80,7 @@ impl Silence {
             cause,
             stderr,
             listeners,
+            has_started: false,
         }
     }
 
@@ -93,6 +96,10 @@ impl Silence {
         let listeners = self.listeners.as_deref().unwrap_or_default();
         let (what, remedy) = match self.cause {
             SilenceCause::Stalled => return NodeFailure::busy_machine(node, what),
+            SilenceCause::InputUnread if self.has_started => (
+                format!("{what}, and it has not read its input"),
+                "it should read every line of its stdin as it comes; look for a handler that never returns".to_owned(),
+            ),
             SilenceCause::InputUnread => (
                 format!("{what}, and it has not read its input"),
                 "it should read every line of its stdin as it comes; a program that needs longer to start \
