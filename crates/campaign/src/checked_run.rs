@@ -192,10 +192,7 @@ impl CheckedRun {
 
     /// Removes from its plan the steps that it has not begun.
     pub(crate) fn keep_begun_steps(&self, plan: &mut Plan) {
-        let mut reached = vec![0; plan.clients.len()];
-        for (client, step) in &self.record.steps {
-            reached[*client] = step + 1;
-        }
+        let reached = plan.steps_reached(self.record.steps.iter().copied());
         for (steps, reached) in plan.clients.iter_mut().zip(reached) {
             steps.truncate(reached);
         }

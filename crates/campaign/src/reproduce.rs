@@ -215,8 +215,10 @@ pub fn reproduce_and_shrink<S: Subject>(
     let mut cut = None;
     let recurs = interrupt.within(limit, || {
         // This is all that a slow program may have time for.
-        cut = begun_part(plan, observed).and_then(|part| Some((reproducer.run(&part)?, part)));
-        if cut.is_some() {
+        if let Some(part) = begun_part(plan, observed)
+            && let Some(run) = reproducer.run(&part)
+        {
+            cut = Some((part, run));
             return true;
         }
         while runs < REPLAYS && !interrupt.is_raised() {
@@ -236,7 +238,6 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
-    let cut = cut.map(|(observed, plan)| (plan, observed));
     let (plan, observed) = cut
         .as_ref()
         .map_or((plan, observed), |(plan, observed)| (plan, observed));

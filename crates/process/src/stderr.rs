@@ -205,8 +205,8 @@ impl StderrFile {
         (state.dropped + state.length()).saturating_sub(state.marked)
     }
 
-    /// About the same as of a moment ago, without a system call.
-    pub(crate) fn recently_written(&self) -> u64 {
+    /// The same when the log was last checked for a cut. It needs no system call.
+    pub(crate) fn written_at_last_check(&self) -> u64 {
         lock(&self.0).checked
     }
 

@@ -100,8 +100,8 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Where to look for the cause of a livelock: in the messages between nodes, if one type of them comes with most requests to
-    /// services.
+    /// The remedy for a livelock. It names the most frequent type of message between nodes, if there was at least one such
+    /// message for every two requests to services.
     fn livelock_remedy(&self) -> String {
         let members = self.members.iter();
         let requests: u64 = members.map(|each| u64::from(each.service_requests)).sum();

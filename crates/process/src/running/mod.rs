@@ -67,13 +67,19 @@ const READ_REMEDY: &str = "this is a system error; run again with `--time real`"
 const DESCRIPTORS_REMEDY: &str =
     "sibcheck ran out of file descriptors; raise `ulimit -n`, or lower --jobs";
 
+/// How much a program had written at some time.
+struct LogMark {
+    stdout_lines: u64,
+    stderr_bytes: u64,
+}
+
 /// A running program. Dropping it kills it, its process group and its known descendants.
 pub struct Process {
     name: String,
     stderr_file: PathBuf,
     stderr: StderrFile,
-    /// The number of lines on stdout when that last changed, and the size of the log then.
-    log_at_line: (u64, u64),
+    /// Where its stderr stood when it last wrote a line to stdout.
+    last_message: LogMark,
     child: Child,
     group: Pid,
     /// Kills the process group if this process dies.
@@ -167,7 +173,10 @@ impl Process {
         let mut process = Self {
             name: name.clone(),
             stderr_file: launch.stderr_file.clone(),
-            log_at_line: (0, watched.written()),
+            last_message: LogMark {
+                stdout_lines: 0,
+                stderr_bytes: watched.written(),
+            },
             stderr: watched,
             pidfd: open_pidfd(group),
             group,
@@ -436,11 +445,13 @@ impl Process {
             let name = self.name.clone();
             return Err(ExternalError::Interrupted { name });
         }
-        let logged = self.stderr.recently_written();
-        if self.log_at_line.0 != self.lines.count() {
-            self.log_at_line = (self.lines.count(), logged);
-        }
-        if logged.saturating_sub(self.log_at_line.1) > MAX_SILENT_LOG_BYTES {
+        let current = LogMark {
+            stdout_lines: self.lines.count(),
+            stderr_bytes: self.stderr.written_at_last_check(),
+        };
+        if current.stdout_lines != self.last_message.stdout_lines {
+            self.last_message = current;
+        } else if current.stderr_bytes > self.last_message.stderr_bytes + MAX_SILENT_LOG_BYTES {
             let excerpt = self.stderr_excerpt();
             return Err(self.storm_error(Storm::Log { excerpt }));
         }

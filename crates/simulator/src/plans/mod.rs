@@ -178,6 +178,15 @@ pub struct ExpectedVerdict {
 pub struct InvariantName(#[serde(with = "as_text")] pub Invariant);
 
 impl Plan {
+    /// For each client, the number of its steps up to the last one of these.
+    pub fn steps_reached(&self, begun: impl IntoIterator<Item = StepPosition>) -> Vec<usize> {
+        let mut reached = vec![0; self.clients.len()];
+        for (client, step) in begun {
+            reached[client] = reached[client].max(step + 1);
+        }
+        reached
+    }
+
     /// The claim, and whether nodes must be monotonic.
     pub fn promise(&self) -> Promise {
         Promise {

@@ -221,12 +221,12 @@ pub(super) fn cut_at(
 ) -> (Plan, Vec<u32>, SpareRequests) {
     let mut plan = plan.clone();
     plan.faults.retain(|fault| fault.begin_ns <= point.at);
-    let mut reached = vec![0; plan.clients.len()];
-    let mut earlier = Vec::new();
-    for &(_, (client, step)) in begun.iter().filter(|(at, _)| *at <= point.at) {
-        reached[client] = reached[client].max(step + 1);
-        earlier.push(plan.clients[client][step].clone());
-    }
+    let begun = begun.iter().filter(|(at, _)| *at <= point.at);
+    let begun = begun.map(|(_, position)| *position);
+    let reached = plan.steps_reached(begun.clone());
+    let earlier: Vec<_> = begun
+        .map(|(client, step)| plan.clients[client][step].clone())
+        .collect();
     let spare = SpareRequests::split_off(&mut plan, |client| reached[client]);
     (plan, latest_keys(&earlier, point.node), spare)
 }

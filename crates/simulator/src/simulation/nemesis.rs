@@ -74,8 +74,6 @@ pub(super) struct Epoch(u32);
 #[derive(Debug)]
 pub(super) struct Nemesis {
     faults: Vec<TrackedFault>,
-    /// The current epoch.
-    epoch: Epoch,
     /// For each epoch so far, the positions of the faults that are active in it, in ascending order.
     active: Vec<Vec<usize>>,
 }
@@ -91,7 +89,6 @@ impl Nemesis {
     pub(super) fn new(faults: &[Fault]) -> Self {
         let mut nemesis = Self {
             faults: Vec::with_capacity(faults.len()),
-            epoch: Epoch::default(),
             active: vec![Vec::new()],
         };
         for fault in faults {
@@ -111,12 +108,12 @@ impl Nemesis {
 
     /// The current epoch. O(1).
     pub(super) fn epoch(&self) -> Epoch {
-        self.epoch
+        Epoch(u32::try_from(self.active.len() - 1).unwrap_or(u32::MAX))
     }
 
     /// The positions of the faults that are active.
     pub(super) fn active(&self) -> impl Iterator<Item = usize> {
-        self.active[self.epoch.0 as usize].iter().copied()
+        self.active.last().into_iter().flatten().copied()
     }
 
     /// Visits the faults that are active in an epoch.
@@ -174,8 +171,8 @@ impl Nemesis {
 
     /// Begins or ends a fault, and returns it; `None` when it was already in that state. O(active faults).
     pub(super) fn switch(&mut self, index: usize, begins: bool, now: Nanos) -> Option<&FaultKind> {
+        let mut active: Vec<usize> = self.active().collect();
         let tracked = &mut self.faults[index];
-        let mut active = self.active[self.epoch.0 as usize].clone();
         match (active.binary_search(&index), begins) {
             (Err(at), true) => {
                 active.insert(at, index);
@@ -188,7 +185,6 @@ impl Nemesis {
             _ => return None,
         }
         self.active.push(active);
-        self.epoch.0 += 1;
         Some(&tracked.fault.what)
     }
 
@@ -250,7 +246,7 @@ impl Nemesis {
 
     /// Attributes unsynced data that a node lost to the active faults of this kind that killed it.
     pub(super) fn attribute_unsynced(&mut self, node: u32, by: FaultName, records: u64) {
-        self.for_each_active(self.epoch, |what, record| {
+        self.for_each_active(self.epoch(), |what, record| {
             if what.name() == by && what.takes_down(Address::Node(node)) {
                 *record.unsynced.get_or_insert(0) += records;
             }
@@ -259,7 +255,7 @@ impl Nemesis {
 
     /// Attributes a node's use of its clock to the faults that skew it.
     pub(super) fn attribute_clock_use(&mut self, used_by: u32) {
-        self.for_each_active(self.epoch, |what, record| {
+        self.for_each_active(self.epoch(), |what, record| {
             record.clock_used |= matches!(*what, FaultKind::Clock { node, jump_ns, drift_ppm }
                 if node == used_by && (jump_ns, drift_ppm) != (0, 0));
         });

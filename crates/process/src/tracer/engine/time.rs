@@ -188,8 +188,12 @@ impl Tracer {
         }
     }
 
-    /// Until when a thread's read of the clock is held, if that thread only watches the clock.
-    pub(super) fn end_of_watch(&mut self, tid: i32, registers: &Registers) -> Option<RunTimeNs> {
+    /// The time until which a read of the clock blocks, if its thread polls the clock in a loop.
+    pub(super) fn clock_read_blocks_until(
+        &mut self,
+        tid: i32,
+        registers: &Registers,
+    ) -> Option<RunTimeNs> {
         let site = (tid, registers.stack_pointer());
         let reads = self.clock_reads.by_site.get(&site);
         let is_frequent = reads.is_some_and(|reads| *reads > MAX_CLOCK_READS);

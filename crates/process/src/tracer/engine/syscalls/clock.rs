@@ -61,7 +61,7 @@ fn read(
     kind: ClockKind,
     respond: impl FnOnce(u64) -> nix::Result<u64>,
 ) -> Decision {
-    if let Some(until) = tracer.end_of_watch(call.tid, &call.registers) {
+    if let Some(until) = tracer.clock_read_blocks_until(call.tid, &call.registers) {
         return Ok(EntryAction::Hold(until));
     }
     let before = tracer.now;
