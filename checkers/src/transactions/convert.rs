@@ -9,7 +9,7 @@ use super::{
     check_with_repeats, details::Details,
 };
 use crate::{
-    CheckedHistory, Outcome,
+    CheckedHistory,
     collections::{
         history::{Action as Call, CollectionHistory, field},
         transactions::returned,
@@ -172,25 +172,11 @@ pub fn check_registers(
             .with_final(tables.final_reads.binary_search(&op).is_ok()))
     })?;
     if level == Level::SEQUENTIAL {
-        return Ok(check_sequential(history, max_steps)?);
+        return Ok(check_with_repeats(history, Some(level), max_steps)?);
     }
     let verdict = check(&history, level, max_steps)?;
     Ok(CheckedHistory {
         history: Arc::new(history),
         verdict,
     })
-}
-
-/// Real time tells the likely writers of a repeated value. The claim ignores it, so a violation has to hold without it.
-fn check_sequential(
-    mut history: TransactionHistory,
-    max_steps: u64,
-) -> Result<CheckedHistory<Transaction>, RepeatedWrite> {
-    let level = Some(Level::SEQUENTIAL);
-    let timed = check_with_repeats(history.clone(), level, max_steps)?;
-    if timed.verdict.outcome != Outcome::Violated {
-        return Ok(timed);
-    }
-    history.tables.has_real_time = false;
-    check_with_repeats(history, level, max_steps)
 }

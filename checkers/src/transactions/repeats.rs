@@ -3,6 +3,9 @@
 //! Each write gets a version of its own, and each read of such a value a choice of writers. A level holds if it does under
 //! some choice, and is violated if it is under all. If there are too many choices, it is violated if it is without these
 //! reads.
+//!
+//! The choice is among the writers that had begun, or a retry would excuse the read of an aborted write. Only sequential
+//! consistency, by its definition, also admits later ones.
 
 use std::collections::BTreeMap;
 
@@ -35,6 +38,15 @@ struct Choice {
     is_complete: bool,
 }
 
+/// The writers among which a read has its choice.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Candidates {
+    /// Those that had begun when it ended.
+    Begun,
+    /// Later ones, too.
+    All,
+}
+
 fn separate_writes(history: &mut TransactionHistory) -> Writers {
     let mut writers = Writers::new();
     let tables = &mut history.tables;
@@ -62,6 +74,7 @@ fn choices(
         operations, tables, ..
     }: &TransactionHistory,
     writers: &Writers,
+    candidates: Candidates,
 ) -> Vec<Choice> {
     // For each choice: the earliest end of a read, the first reader with its step, and the places.
     let mut reads = BTreeMap::<_, (u64, usize, u32, Vec<usize>)>::new();
@@ -70,7 +83,7 @@ fn choices(
         .filter(|(_, operation)| operation.status == Status::Ok)
     {
         let ended = match operation.completed {
-            Some(completed) if tables.has_real_time => completed,
+            Some(completed) if candidates == Candidates::Begun => completed,
             _ => u64::MAX,
         };
         for (step, micro) in operation
@@ -194,17 +207,11 @@ fn outcomes(verdict: &mut TransactionVerdict) -> impl Iterator<Item = &mut Outco
 ///
 /// When such a history has versions or timestamps of its own, which refer to its writes.
 pub fn check_with_repeats(
-    mut history: TransactionHistory,
+    history: TransactionHistory,
     level: Option<Level>,
     max_steps: u64,
 ) -> Result<CheckedHistory<Transaction>, RepeatedWrite> {
-    let run = |history: &TransactionHistory, steps| {
-        level.map_or_else(
-            || check_all(history, steps),
-            |level| check(history, level, steps),
-        )
-    };
-    match run(&history, max_steps) {
+    match check_level(&history, level, max_steps) {
         Err(_) if history.tables.details.is_empty() => {}
         verdict => {
             return Ok(CheckedHistory {
@@ -213,8 +220,37 @@ pub fn check_with_repeats(
             });
         }
     }
+    if history.tables.has_real_time {
+        let checked = check_choices(history.clone(), Candidates::Begun, level, max_steps)?;
+        if level != Some(Level::SEQUENTIAL) || checked.verdict.outcome != Outcome::Violated {
+            return Ok(checked);
+        }
+    }
+    check_choices(history, Candidates::All, level, max_steps)
+}
+
+/// Checks for one level, or for all.
+fn check_level(
+    history: &TransactionHistory,
+    level: Option<Level>,
+    max_steps: u64,
+) -> Result<TransactionVerdict, RepeatedWrite> {
+    match level {
+        Some(level) => check(history, level, max_steps),
+        None => check_all(history, max_steps),
+    }
+}
+
+/// Checks a history with repeated values under the choices of writers that its size allows.
+fn check_choices(
+    mut history: TransactionHistory,
+    candidates: Candidates,
+    level: Option<Level>,
+    max_steps: u64,
+) -> Result<CheckedHistory<Transaction>, RepeatedWrite> {
+    let run = |history: &TransactionHistory, steps| check_level(history, level, steps);
     let writers = separate_writes(&mut history);
-    let choices = choices(&history, &writers);
+    let choices = choices(&history, &writers, candidates);
     let all = choices.iter().fold(1_usize, |all, choice| {
         all.saturating_mul(choice.versions.len())
     });
@@ -273,8 +309,12 @@ pub fn check_with_repeats(
             .map(|level| check(&history, level, max_steps))
             .collect::<Result<_, _>>()?;
     }
-    verdict.figures.decided_by =
-        Some("by matching each read of a repeated value with the writes that had begun");
+    verdict.figures.decided_by = Some(match candidates {
+        Candidates::Begun => {
+            "by matching each read of a repeated value with the writes that had begun"
+        }
+        Candidates::All => "by matching each read of a repeated value with all its writes",
+    });
     Ok(CheckedHistory {
         history: history.into(),
         verdict,
