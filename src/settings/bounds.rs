@@ -2,7 +2,7 @@
 
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
-use sibcheck_checkers::{Claim, collections::Model};
+use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{DataKinds, NetworkKind, Shape, Time},
     simulation::FaultName,
@@ -103,14 +103,15 @@ pub(super) fn program_bounds(
         .added
         .iter()
         .any(|fault| fault.needs_peers());
+    let usual = dialect.map_or(1, Dialect::usual_nodes);
     let is_cluster = options.has_namespaces()
-        || !matches!(dialect.and_then(Dialect::model), None | Some(Model::Echo))
+        || usual > 1
         || needs_peers
         || options
             .claim
             .is_some_and(|claim| claim != ClaimOrLevel::Claim(Claim::Linearizable));
     let nodes = options.nodes.unwrap_or(if is_cluster {
-        cluster_size(options, dialect)
+        cluster_size(options, usual)
     } else {
         1
     });
@@ -132,17 +133,13 @@ pub(super) fn program_bounds(
     Ok(shape)
 }
 
-/// The default number of nodes in a program's cluster. Broadcasts and ids get Maelstrom's five: a grid of three nodes has no
-/// cycle, and two bits of an id can tell them apart.
-fn cluster_size(options: &Options, dialect: Option<&Dialect>) -> u32 {
+/// The default number of nodes in a program's cluster, if its dialect usually has so many.
+fn cluster_size(options: &Options, usual: u32) -> u32 {
     let listed = options.node_names.as_ref().and_then(NodeNames::count);
-    match dialect.and_then(Dialect::model) {
-        Some(Model::Broadcast | Model::UniqueIds)
-            if listed != Some(Shape::NODES as usize) && !options.has_namespaces() =>
-        {
-            5
-        }
-        _ => Shape::NODES,
+    if listed == Some(Shape::NODES as usize) || options.has_namespaces() {
+        Shape::NODES
+    } else {
+        usual.max(Shape::NODES)
     }
 }
 

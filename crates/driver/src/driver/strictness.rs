@@ -4,7 +4,6 @@
 //! a Maelstrom test does what Maelstrom does ([`Deviation::in_maelstrom`]).
 
 use serde_json::Value as Json;
-use sibcheck_checkers::collections::Model;
 use sibcheck_simulator::{
     protocol::ErrorCode,
     workloads::{AnySchema, Codec as _, Dialect, Workload},
@@ -19,11 +18,10 @@ fn is_integer(value: &Json) -> bool {
     value.is_u64() || value.is_i64()
 }
 
-/// The field that holds the result in a response of Maelstrom, if it has one.
-fn result_field(kind: &str, dialect: &Dialect) -> Option<&'static str> {
+/// The field that holds the result in a response of Maelstrom, if it has one. That of a read depends on the workload.
+fn result_field<'a>(kind: &str, of_read: &'a str) -> Option<&'a str> {
     Some(match kind {
-        "read_ok" if dialect.model() == Some(Model::Broadcast) => "messages",
-        "read_ok" => "value",
+        "read_ok" => of_read,
         "echo_ok" => "echo",
         "generate_ok" => "id",
         "send_ok" => "offset",
@@ -140,9 +138,10 @@ impl<W: Workload> External<'_, W> {
     /// are of the kind that Maelstrom uses.
     fn has_extra_field(&self, kind: &str, body: &Body) -> bool {
         let dialect = &self.program.dialect;
+        let of_read = self.codec.value_field().unwrap_or("value");
         let is_known = |name: &String| {
             ["type", "msg_id", "in_reply_to"].contains(&name.as_str())
-                || result_field(kind, dialect) == Some(name.as_str())
+                || result_field(kind, of_read) == Some(name.as_str())
         };
         let is_checked = self.expectations.as_maelstrom
             || self.program.strict

@@ -337,6 +337,14 @@ impl Dialect {
         !matches!(self.model(), Some(Model::Echo | Model::UniqueIds))
     }
 
+    /// The number of nodes that a program gets by default. A probe may find that a store needs more than one.
+    pub fn usual_nodes(&self) -> u32 {
+        match self.schema() {
+            AnySchema::Collections(schema) => schema.usual_nodes(),
+            _ => 1,
+        }
+    }
+
     /// Whether its writes carry no context, so that runs observe what each replica holds.
     pub fn observes_replicas(&self) -> bool {
         matches!(self.schema(), AnySchema::Siblings(schema) if schema.contexts() == siblings::Contexts::Absent)

@@ -22,6 +22,8 @@ pub(super) const SPEC: Spec = Spec {
         },
     ],
     final_read: Call::Read,
+    // A grid of three nodes has no cycle.
+    nodes: 5,
     has_keys: false,
     sends_unusual_values: false,
     argument: write_argument,

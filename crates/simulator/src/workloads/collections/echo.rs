@@ -13,6 +13,7 @@ pub(super) const SPEC: Spec = Spec {
         response_field: Some(("echo", "any JSON", "the same")),
     }],
     final_read: Call::Echo,
+    nodes: 1,
     has_keys: false,
     sends_unusual_values: true,
     argument,

@@ -21,6 +21,7 @@ pub(super) const SPEC: Spec = Spec {
         },
     ],
     final_read: Call::Read,
+    nodes: 3,
     has_keys: false,
     sends_unusual_values: false,
     argument: write_argument,

@@ -44,6 +44,7 @@ pub(super) const SPEC: Spec = Spec {
         },
     ],
     final_read: Call::Poll,
+    nodes: 3,
     has_keys: true,
     sends_unusual_values: false,
     argument,

@@ -93,6 +93,8 @@ struct Spec {
     requests: &'static [RequestSchema],
     /// The request that observes the whole state: it is sent to every node at the end.
     final_read: Call,
+    /// The number of nodes that a program gets by default.
+    nodes: u32,
     /// Whether clients use several keys.
     has_keys: bool,
     /// Whether unusual values are sent, too.

@@ -26,6 +26,7 @@ pub(super) const SPEC: Spec = Spec {
         },
     ],
     final_read: Call::Dequeue,
+    nodes: 3,
     has_keys: false,
     sends_unusual_values: false,
     argument: |state| {

@@ -62,6 +62,11 @@ impl Schema {
         store_tasks::probe(self.transactions?.messages)
     }
 
+    /// The number of nodes that a program gets by default.
+    pub(crate) fn usual_nodes(&self) -> u32 {
+        spec(self.model).nodes
+    }
+
     /// Returns the requests that the dialect supports.
     pub(super) fn requests(&self) -> impl Iterator<Item = &'static RequestSchema> {
         let requests = spec(self.model).requests.iter();

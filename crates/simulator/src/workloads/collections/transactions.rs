@@ -34,6 +34,7 @@ pub(super) const SPEC: Spec = Spec {
         },
     ],
     final_read: Call::TxnRead,
+    nodes: 3,
     has_keys: true,
     sends_unusual_values: false,
     // Clients make it from the micro-operations.

@@ -13,6 +13,8 @@ pub(super) const SPEC: Spec = Spec {
         response_field: Some(("id", "any JSON", "an id that was never given out before")),
     }],
     final_read: Call::Generate,
+    // Two bits of an id could tell three nodes apart.
+    nodes: 5,
     has_keys: false,
     sends_unusual_values: false,
     argument: |_| Some(json!(null)),
