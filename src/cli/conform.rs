@@ -4,18 +4,17 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use sibcheck_base::{files, outside};
-use sibcheck_driver::driver::NodeNames;
 use sibcheck_reports::ReportContent;
 use sibcheck_simulator::{protocol::ConformanceCase, workloads::Dialect};
 
 use super::{
     Exit, Failure, bin, command_line::CommandLine, format::GivenFormat, library::LibraryFlags,
-    lists, selection::Selection, terminal::Terminal,
+    lists, option_flags::ConformFlags, selection::Selection, terminal::Terminal,
 };
 use crate::{
     conform::{self, parse},
     job::RESULTS_FOLDER,
-    settings::{NamedDialect, Options},
+    settings::NamedDialect,
 };
 
 /// Run a few fixed cases against a program, as a smoke test
@@ -40,34 +39,19 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME|FILE", conflicts_with = "files", help = lists::dialects())]
     dialect: Option<NamedDialect>,
 
-    /// The number of nodes; clients are spread over them [default: 1]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100), conflicts_with = "files")]
-    nodes: Option<u32>,
-
-    /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list [default: n1,
-    /// unless the program needs n0]
-    #[arg(long, value_name = "NAMES", conflicts_with = "files")]
-    node_names: Option<NodeNames>,
-
-    /// Fail on protocol errors that are normally tolerated, and on differences from the published
-    /// samples, such as a node's own `msg_id`s
-    #[arg(long)]
-    strict: bool,
+    #[command(flatten)]
+    declared: ConformFlags,
 
     #[command(flatten)]
     pub(super) format: GivenFormat,
 
     /// Files with cases
+    #[arg(conflicts_with_all = ["nodes", "node-names"])]
     files: Vec<PathBuf>,
 }
 
 pub(super) fn conform(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
-    let overrides = Options {
-        nodes: arguments.nodes,
-        node_names: arguments.node_names.clone(),
-        strict: arguments.strict.then_some(true),
-        ..Options::default()
-    };
+    let overrides = arguments.declared.options()?;
     // Cases from files need no dialect, so none is detected for them.
     let dialect = arguments
         .dialect

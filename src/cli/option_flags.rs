@@ -9,16 +9,25 @@ use crate::settings::{Form, Options, ROWS, Row, Scope};
 pub(super) type SearchFlags = OptionFlags<{ Scope::Search as u8 }>;
 /// The flags that are also keys of a profile.
 pub(super) type ProfileFlags = OptionFlags<{ Scope::Profile as u8 }>;
-/// The flags that say how the nodes of a program are connected, started and watched.
+/// The flags of `replay`.
 pub(super) type ReplayFlags = OptionFlags<{ Scope::Replay as u8 }>;
+/// The flags of `conform`.
+pub(super) type ConformFlags = OptionFlags<{ Scope::Conform as u8 }>;
 
-/// The flags of the options that have at least this scope. It holds what was typed for each, in the order of their rows.
+/// The flags of the options that a command of this scope takes. It holds what was typed for each, in the order of their rows.
 #[derive(Debug)]
 pub(super) struct OptionFlags<const SCOPE: u8>(Vec<Vec<String>>);
 
 impl<const SCOPE: u8> OptionFlags<SCOPE> {
     fn rows() -> impl Iterator<Item = &'static Row> {
-        ROWS.iter().filter(|row| row.scope as u8 >= SCOPE)
+        ROWS.iter()
+            .filter(|row| row.scope as u8 >= SCOPE || Self::own_help(row).is_some())
+    }
+
+    /// The help of an option whose scope does not include the command, but that it takes.
+    fn own_help(row: &Row) -> Option<&'static str> {
+        let own = row.also.iter().find(|(scope, _)| *scope as u8 == SCOPE);
+        own.map(|(_, help)| *help)
     }
 
     /// The options that were given.
@@ -82,7 +91,10 @@ fn flag(row: &'static Row) -> Arg {
 
 impl<const SCOPE: u8> Args for OptionFlags<SCOPE> {
     fn augment_args(command: Command) -> Command {
-        command.args(Self::rows().map(flag))
+        command.args(Self::rows().map(|row| match Self::own_help(row) {
+            Some(help) => flag(row).help(help),
+            None => flag(row),
+        }))
     }
 
     fn augment_args_for_update(command: Command) -> Command {

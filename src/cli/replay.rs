@@ -10,7 +10,6 @@ use clap::Args;
 use sibcheck_base::{numbers::count, outside, temporary::Temporary};
 use sibcheck_campaign::Shard;
 use sibcheck_checkers::Outcome;
-use sibcheck_driver::driver::NodeNames;
 use sibcheck_engine::{KeptCase, pool};
 use sibcheck_reports::ReportContent;
 use sibcheck_results::ReplayResult;
@@ -36,9 +35,7 @@ use crate::{
     replay::{
         CaseSource, Checked, ReplayCase, Worker, evidence::RunRecorder, scenario::ScenarioSubject,
     },
-    settings::{
-        ClaimOrLevel, FaultChanges, NamedDialect, Options, Profile, TimeMode, store_bounds,
-    },
+    settings::{NamedDialect, Options, Profile, store_bounds},
     subjects::{
         program::{SelectedProgram, has_fallen_back},
         replayer::{Replayer, ReplayersByFolder},
@@ -51,6 +48,9 @@ const SCENARIOS: &str = "Scenarios";
 
 /// Run scenarios, and rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
+#[command(mut_arg("nodes", |arg| arg.help_heading(SCENARIOS)))]
+#[command(mut_arg("claim", |arg| arg.help_heading(SCENARIOS)))]
+#[command(mut_arg("faults", |arg| arg.value_name("CHANGES")))]
 #[command(after_help = "\
 A case passes if it is valid, or if it gets the verdict that its file expects. A kept case also runs \
 its plan as it was before shrinking, and variations of its timing. To run one plan alone, name its file; \
@@ -87,21 +87,9 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME|FILE", conflicts_with = "store", help_heading = SCENARIOS)]
     dialect: Option<NamedDialect>,
 
-    /// The number of nodes [default: as for check]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100), help_heading = SCENARIOS)]
-    nodes: Option<u32>,
-
-    /// The claim to check [default: as for check, but none is guessed]
-    #[arg(long, help_heading = SCENARIOS)]
-    claim: Option<ClaimOrLevel>,
-
     /// The seed of the nodes' randomness
     #[arg(long, default_value_t = SEED, help_heading = SCENARIOS)]
     seed: u64,
-
-    /// What the program's nodes are called [default: as in the plan]
-    #[arg(long, value_name = "NAMES")]
-    node_names: Option<NodeNames>,
 
     /// Shrink failing plans further, then save and check the results
     #[arg(long)]
@@ -130,20 +118,6 @@ pub(super) struct Arguments {
     /// Print the paths of the cases instead of running them
     #[arg(long)]
     list: bool,
-
-    /// How time passes for programs: virtual, real or lockstep [default: as in the plan, but real if this machine has no
-    /// virtual time]
-    #[arg(long)]
-    time: Option<TimeMode>,
-
-    /// +NAME demands that a program survives a fault that was only guessed; -NAME takes the fault out of its plans
-    #[arg(
-        long,
-        value_name = "CHANGES",
-        value_delimiter = ',',
-        allow_hyphen_values = true
-    )]
-    faults: Vec<String>,
 
     #[command(flatten)]
     setup: ReplayFlags,
@@ -210,20 +184,13 @@ impl Arguments {
 
     /// The options that its flags set.
     fn overrides(&self) -> Result<Options, Failure> {
-        let changes = FaultChanges::parse(&self.faults).map_err(Failure::usage)?;
-        if changes == FaultChanges::default() && !self.faults.is_empty() {
+        let options = self.setup.options()?;
+        if options.faults.is_some() {
             return Err(Failure::usage(
                 "--faults: a saved plan has its own faults; give +NAME or -NAME",
             ));
         }
-        Ok(Options {
-            changes,
-            node_names: self.node_names.clone(),
-            time: self.time,
-            nodes: self.nodes,
-            claim: self.claim,
-            ..self.setup.options()?
-        })
+        Ok(options)
     }
 
     /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
@@ -251,7 +218,9 @@ impl Arguments {
             libraries,
             ..
         } = subjects;
-        if selected.is_empty() && libraries.is_empty() && (self.shrink || self.node_names.is_some())
+        if selected.is_empty()
+            && libraries.is_empty()
+            && (self.shrink || overrides.node_names.is_some())
         {
             return Err(Selection::missing(if self.shrink {
                 "--shrink"

@@ -38,6 +38,8 @@ pub(crate) enum Scope {
     Profile,
     /// Also `replay`: it says how nodes are connected, started or watched.
     Replay,
+    /// Also `conform`.
+    Conform,
 }
 
 /// How an option is read from text, and written back. A value is a list of items, most often of one.
@@ -66,6 +68,8 @@ pub(crate) struct Row {
     /// Its heading in `check --help`; empty for a common option.
     pub(crate) heading: &'static str,
     pub(crate) scope: Scope,
+    /// The commands beyond its scope that take it too, each with its text in their `--help`.
+    pub(crate) also: &'static [(Scope, &'static str)],
     /// Whether it only says something about a program, so that built-in stores refuse it.
     pub(crate) is_of_programs: bool,
 }
@@ -87,6 +91,7 @@ impl Row {
             help: "",
             heading: "",
             scope: Scope::Profile,
+            also: &[],
             is_of_programs: false,
         }
     }
@@ -106,6 +111,11 @@ impl Row {
     /// Sets who takes it.
     pub(super) const fn scope(self, scope: Scope) -> Self {
         Self { scope, ..self }
+    }
+
+    /// Lets further commands take it.
+    pub(super) const fn also(self, also: &'static [(Scope, &'static str)]) -> Self {
+        Self { also, ..self }
     }
 
     /// Makes built-in stores refuse it.

@@ -158,7 +158,11 @@ pub(crate) const FAULTS: Row = Row::new(
             options.survives = options.survives.take().or_else(|| base.survives.clone());
         },
     },
-);
+)
+.also(&[(
+    Scope::Replay,
+    "+NAME demands that a program survives a fault that was only guessed; -NAME takes the fault out of its plans",
+)]);
 
 /// All options, in the order in which commands and profiles are printed.
 #[rustfmt::skip]
@@ -170,6 +174,8 @@ pub(crate) static ROWS: &[Row] = &[
         .help(RUNS, "Client operations in each run [default: 100, or 200 for dynamo, or 600 with --network namespaces]. A \
             program's runs vary in size, unless you give --ops, --clients, --keys or --groups"),
     Row::new("nodes", Form::Integer, "NODES", field!(nodes, count(100)))
+        .also(&[(Scope::Replay, "The number of nodes [default: as for check]"),
+            (Scope::Conform, "The number of nodes; clients are spread over them [default: 1]")])
         .help(COMMON, "The number of nodes.\n\n\
             A program gets 3 by default, or 5 for broadcast and unique-ids. It gets 1 for echo, and for registers and \
             siblings if three nodes send messages only to clients, and no thread dies. Such a program gets 3 if \
@@ -189,6 +195,8 @@ pub(crate) static ROWS: &[Row] = &[
             values. `cas` omits compare-and-set [default: what a probe finds unsupported; all with --network \
             namespaces]"),
     Row::new("time", Form::Text, "TIME", field!(time, parsed))
+        .also(&[(Scope::Replay, "How time passes for programs: virtual, real or lockstep [default: as in the plan, but real if \
+            this machine has no virtual time]")])
         .of_programs()
         .help(COMMON, "How time passes for the program [default: auto]\n\n\
             virtual: its clocks and timers follow the simulation (Linux only).\n\n\
@@ -221,6 +229,7 @@ pub(crate) static ROWS: &[Row] = &[
         .help(NETWORK, "The distribution around --latency: constant, uniform (from 0 to twice as much) or exponential [default: \
             constant]"),
     Row::new("claim", Form::Text, "CLAIM", field!(claim, parsed))
+        .also(&[(Scope::Replay, "The claim to check [default: as for check, but none is guessed]")])
         .help(COMMON, "Not every data type supports every claim. The default is the claim of the profile, the built-in store or \
             the dialect. Registers are checked as linearizable. Stores with siblings are checked as linearizable on \
             one node, and as eventual on several; check and fuzz may also try quorum. txn-list-append and \
@@ -245,10 +254,15 @@ pub(crate) static ROWS: &[Row] = &[
         .help(REQUIREMENTS, "Also require that reads at one node never go back to an older state. Use this only if each node serves \
             reads from its own copy. A store that reads from a quorum, such as dynamo, does not promise it"),
     Row::new("node-names", Form::Text, "NAMES", field!(node_names, parsed))
+        .also(&[(Scope::Replay, "What the program's nodes are called [default: as in the plan]"),
+            (Scope::Conform, "What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list \
+            [default: n1, unless the program needs n0]")])
         .of_programs()
         .help(START, "The node ids: the first one (n0 or n1), a prefix, or a list [default: from n0 for Maelstrom's workloads \
             and from n1 for stores, unless the program needs the other]"),
     Row::new("strict", Form::Boolean, "BOOL", field!(strict, parsed))
+        .also(&[(Scope::Conform, "Fail on protocol errors that are normally tolerated, and on differences from the published \
+            samples, such as a node's own `msg_id`s")])
         .of_programs()
         .help(REQUIREMENTS, "Fail on protocol errors that are normally tolerated"),
     Row::new("localhost-ports", Form::List, "PORTS", list!(localhost_ports, values::ports, |ports| vec![ports.to_string()]))
