@@ -280,6 +280,7 @@ pub(crate) fn plain_result(outcome: Outcome, found: String) -> CaseVerdict {
         found,
         outcome,
         as_expected: outcome == Outcome::Valid,
+        is_known_bug: false,
         evidence: None,
         trace: Vec::new(),
     }
@@ -303,6 +304,7 @@ pub(crate) fn compare(
         outcome: checked.verdict().outcome,
         as_expected: checked.verdict().outcome == outcome
             && invariants.iter().all(|name| violated.contains(name)),
+        is_known_bug: false,
         evidence: Some(Arc::clone(checked)),
         trace: Vec::new(),
     }

@@ -122,6 +122,7 @@ impl Checked {
             self.finding = None;
             self.verdict = Ok(CaseVerdict {
                 as_expected: kept.state == KeptState::Known,
+                is_known_bug: kept.state == KeptState::Known,
                 ..corpus::expecting("a failure", outcome, &kept.detail)
             });
         }

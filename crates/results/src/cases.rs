@@ -53,6 +53,8 @@ pub struct CaseVerdict {
     pub outcome: Outcome,
     /// True when the verdict is the expected one.
     pub as_expected: bool,
+    /// Whether it is a known bug that has failed as its mark says.
+    pub is_known_bug: bool,
     /// The history and the verdict on it, for plans and histories.
     pub evidence: Option<Arc<dyn AnyCheckedHistory>>,
     /// The trace of a plan's run that violated something; else empty.

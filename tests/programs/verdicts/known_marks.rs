@@ -39,6 +39,10 @@ fn a_known_death_does_not_excuse_a_program_that_cannot_start() {
     run(&format!("keep {FINDING}"), "missing.py").expect(3, &["0 of 3"]);
     run(&format!("keep --known {FINDING}"), "n.py dies").expect(0, &["3 of 3"]);
     run("replay --format html", "n.py dies").expect(0, &["outcome valid"]);
+    for line in ["replay", CHECK] {
+        let summary = run(&format!("{line} --format markdown"), "n.py dies").stdout;
+        assert!(summary.contains("skipped"), "{summary}");
+    }
     run("replay", "missing.py").expect(4, &["missing.py"]);
     for line in ["replay", CHECK] {
         let page = run(&format!("{line} --format html"), "n.py")

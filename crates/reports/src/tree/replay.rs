@@ -18,6 +18,11 @@ pub(super) fn suite(replayed: &ReplayResult) -> Suite {
     for (case, result) in &replayed.cases {
         let name = path(&case.path).to_string();
         let evidence = result.evidence.as_deref();
+        if result.is_known_bug {
+            suite.cases.push(Case::skipped(&name, &result.found));
+            suite.summary.push(Case::skipped(name, &result.found));
+            continue;
+        }
         if result.as_expected {
             as_expected += 1;
             suite.cases.push(match (evidence, result.outcome) {
