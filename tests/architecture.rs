@@ -147,7 +147,7 @@ fn what_must_not_be_there_is_not_there() {
 }
 
 /// Every crate by its folder, with the crates that it may use, directly or through those.
-const CRATES: [(&str, &[&str]); 19] = [
+const CRATES: [(&str, &[&str]); 20] = [
     ("base", &[]),
     ("engine", &["base"]),
     ("checkers", &["base"]),
@@ -159,6 +159,10 @@ const CRATES: [(&str, &[&str]); 19] = [
     ("crates/simulator", &["checkers", "crates/stores"]),
     ("crates/built-in", &["crates/simulator"]),
     ("crates/campaign", &["engine", "crates/built-in"]),
+    (
+        "crates/fuzzing",
+        &["crates/importers", "crates/oracles", "crates/campaign"],
+    ),
     ("crates/node", &["crates/simulator"]),
     ("crates/ptrace", &[]),
     ("crates/process", &["base", "crates/ptrace"]),
@@ -169,7 +173,7 @@ const CRATES: [(&str, &[&str]); 19] = [
     ),
     ("crates/reports", &["crates/results"]),
     ("crates/demo", &["crates/reports"]),
-    (".", &["crates/oracles", "crates/demo", "crates/node"]),
+    (".", &["crates/fuzzing", "crates/demo", "crates/node"]),
 ];
 
 /// The source folder of every crate.

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::cluster_plan::run);
+target!(sibcheck_fuzzing::cluster_plan::run);

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::dynamo_messages::run);
+target!(sibcheck_fuzzing::dynamo_messages::run);

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::histories::run);
+target!(sibcheck_fuzzing::histories::run);

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::importers::run);
+target!(sibcheck_fuzzing::importers::run);

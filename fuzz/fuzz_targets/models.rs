@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::models::run);
+target!(sibcheck_fuzzing::models::run);

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::raft_messages::run);
+target!(sibcheck_fuzzing::raft_messages::run);

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::regions::run);
+target!(sibcheck_fuzzing::regions::run);

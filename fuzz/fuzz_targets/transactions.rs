@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::transactions::run);
+target!(sibcheck_fuzzing::transactions::run);

@@ -1,28 +1,18 @@
-//! The fuzz targets: generators and oracles that `cargo test` runs, too.
+//! The list of all fuzz targets, and those of them that need the command's crates. `crates/fuzzing/` has most others.
 //!
 //! Each target is a function that takes bytes and panics when a law is broken. The files under
 //! `fuzz/` only call these functions. The seeds and past findings under `corpora/fuzz/<target>/`
 //! are replayed through them on stable Rust.
 
-#![expect(
-    clippy::panic,
-    clippy::expect_used,
-    reason = "a panic is how a fuzz target reports; generators state what they guarantee"
-)]
-
-pub mod cluster_plan;
-pub mod dynamo_messages;
-pub mod histories;
-pub mod importers;
-pub mod models;
 pub mod parsers;
 pub mod protocol_decode;
-pub mod raft_messages;
-pub mod regions;
 pub mod reports;
-pub mod transactions;
 
 pub use sibcheck_clocks::laws as clock_merge;
+use sibcheck_fuzzing::{
+    cluster_plan, dynamo_messages, histories, importers, models, raft_messages, regions,
+    transactions,
+};
 
 /// A fuzz target: panics when a law is broken.
 pub type FuzzTarget = fn(&[u8]);

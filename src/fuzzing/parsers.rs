@@ -6,6 +6,7 @@
 use std::{fmt::Display, ops::ControlFlow, path::Path};
 
 use sibcheck_checkers::{history::Tombstones, sequential::Budget};
+use sibcheck_fuzzing::harmless::assert_harmless_line;
 use sibcheck_importers::{
     import::Filter,
     models::BuiltIn,
@@ -13,8 +14,6 @@ use sibcheck_importers::{
 };
 use sibcheck_libraries::Script;
 use sibcheck_simulator::plans::Plan;
-
-use super::reports::assert_harmless_line;
 
 /// Searches are the subject of other targets.
 const BUDGET: Budget = Budget {

@@ -8,11 +8,14 @@ use std::sync::Arc;
 
 use arbitrary::{Arbitrary, Unstructured};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_base::outside;
 use sibcheck_checkers::{
     CheckedHistory, Claim, History,
     format::{AnyHistory, read_recorded},
     judge, registers, strongest,
+};
+use sibcheck_fuzzing::{
+    harmless::{assert_harmless, assert_harmless_line},
+    histories::BUDGET,
 };
 use sibcheck_importers::import::{Options, import};
 use sibcheck_reports::{FORMATS, Page, ReportContent, json as json_report};
@@ -22,8 +25,6 @@ use sibcheck_simulator::{
     protocol::{ConformanceCase, parse_line},
     workloads::Dialect,
 };
-
-use super::histories::BUDGET;
 
 /// Control and format characters, and characters that end or escape quotes.
 const HOSTILE: [&str; 16] = [
@@ -44,28 +45,6 @@ const HOSTILE: [&str; 16] = [
     "\"",
     "\\",
 ];
-
-/// Asserts that a text contains no control characters other than line feeds.
-///
-/// # Panics
-///
-/// When something does.
-pub(super) fn assert_harmless(text: &str) {
-    let acting = text
-        .chars()
-        .find(|letter| *letter != '\n' && outside::acts(*letter));
-    assert!(acting.is_none(), "{acting:?} acts in {text:?}");
-}
-
-/// Asserts that a text is one line without control characters.
-///
-/// # Panics
-///
-/// When something does.
-pub(super) fn assert_harmless_line(text: &str) {
-    let acting = text.chars().find(|letter| outside::acts(*letter));
-    assert!(acting.is_none(), "{acting:?} acts in {text:?}");
-}
 
 /// Uses the bytes as files of every kind, and also as choices that generate hostile histories.
 ///

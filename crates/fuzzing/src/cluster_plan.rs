@@ -102,7 +102,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(64))]
 
         #[test]
-        fn correct_stores_are_never_guilty(data in proptest::collection::vec(any::<u8>(), 0..600)) {
+        fn correct_stores_are_never_guilty_on_random_inputs(data in proptest::collection::vec(any::<u8>(), 0..600)) {
             super::run(&data);
         }
     }

@@ -422,7 +422,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(200))]
 
         #[test]
-        fn no_message_does_harm(data in proptest::collection::vec(any::<u8>(), 0..512)) {
+        fn no_message_does_harm_on_random_inputs(data in proptest::collection::vec(any::<u8>(), 0..512)) {
             super::run(&data);
         }
     }

@@ -20,7 +20,7 @@ use sibcheck_importers::import::{Options, import, write_registers};
 use sibcheck_oracles::registers::brute_force;
 
 /// The limits of a search; a search that exceeds them returns unknown.
-pub(super) const BUDGET: Budget = Budget {
+pub const BUDGET: Budget = Budget {
     steps: 1_000_000,
     bytes: 8 << 20,
 };
@@ -235,7 +235,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(700))]
 
         #[test]
-        fn no_choice_contradicts_the_definition(data in proptest::collection::vec(any::<u8>(), 0..120)) {
+        fn no_choice_contradicts_the_definition_on_random_inputs(data in proptest::collection::vec(any::<u8>(), 0..120)) {
             super::run(&data);
         }
     }

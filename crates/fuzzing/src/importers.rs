@@ -17,7 +17,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_importers::import::{ImportedHistory, Options, import, write_registers};
 
-use super::{histories, reports::assert_harmless_line};
+use super::{harmless::assert_harmless_line, histories};
 
 /// The format in which events are written.
 #[derive(Arbitrary, Clone, Copy, Debug, PartialEq, Eq)]
@@ -295,7 +295,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(250))]
 
         #[test]
-        fn no_format_and_no_damage_changes_a_verdict(data in proptest::collection::vec(any::<u8>(), 0..120)) {
+        fn no_format_and_no_damage_changes_a_verdict_on_random_inputs(data in proptest::collection::vec(any::<u8>(), 0..120)) {
             super::run(&data);
         }
     }

@@ -202,7 +202,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(256))]
 
         #[test]
-        fn hostile_peers_break_no_node(data in proptest::collection::vec(any::<u8>(), 0..800)) {
+        fn hostile_peers_break_no_node_on_random_inputs(data in proptest::collection::vec(any::<u8>(), 0..800)) {
             super::run(&data);
         }
     }

@@ -22,7 +22,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(64))]
 
         #[test]
-        fn the_store_keeps_its_level(data in proptest::collection::vec(any::<u8>(), 0..1_500)) {
+        fn the_store_keeps_its_level_on_random_inputs(data in proptest::collection::vec(any::<u8>(), 0..1_500)) {
             super::run(&data);
         }
     }

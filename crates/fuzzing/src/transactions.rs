@@ -8,7 +8,7 @@ use sibcheck_checkers::{
 use sibcheck_importers::import::{Options, import};
 use sibcheck_oracles::transactions::generate_from;
 
-use super::reports::assert_harmless;
+use super::harmless::assert_harmless;
 
 /// More transactions take the brute force too long.
 const MAX_TRANSACTIONS: usize = 6;
@@ -68,7 +68,7 @@ mod tests {
         #![proptest_config(crate::property_tests::drawing(250))]
 
         #[test]
-        fn any_choices_agree_with_the_definitions(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        fn any_choices_agree_with_the_definitions_on_random_inputs(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
             run(&bytes);
         }
 
