@@ -98,7 +98,9 @@ fn a_history_is_held_to_an_isolation_level() {
 fn a_program_is_held_to_an_isolation_level_and_may_fail() {
     let node = [env!("CARGO_BIN_EXE_sibcheck"), "node", "--store", "raft"];
     let dialect: Dialect = "store-2pc-snapshots".parse().unwrap();
-    let check = Check::new().runs(crate::support::search::quick_or_full(3, 8));
+    // Snapshots allow write skew without any fault.
+    let quick = Check::new().runs(3).faults([]).leave_out("all");
+    let check = crate::support::search::quick_or_full(quick, Check::new().runs(8));
     check.program(node, dialect.clone()).unwrap();
     let problem = check
         .isolation(Level::STRICT_SERIALIZABLE)
