@@ -77,6 +77,8 @@
 //!   which count every pair in which one sibling supersedes the other.
 //! - A client whose contexts have little in common from write to write, over many chains of blind writes, costs O(writes /
 //!   64 · log writes) for each write.
+//! - If tombstones are not shown, each read costs O(writes / 64). With late writes, or in the replica model, it costs one
+//!   union for each earlier delete.
 //! - Clients that only write blindly have pasts that share nothing. Each read that returns several of their writes computes
 //!   their union again.
 //!

@@ -32,6 +32,7 @@
 //!
 //! All sets are computed in one sweep by time (`causality/settling.rs`).
 
+mod hidden_deletes;
 mod late_writes;
 mod op_view;
 mod replica;
@@ -50,6 +51,7 @@ use crate::{
     },
 };
 
+use hidden_deletes::HiddenWord;
 use late_writes::LateWrites;
 pub(crate) use op_view::OpView;
 use settling::SettlingEvent;
@@ -188,6 +190,8 @@ pub(crate) struct KeyView<'h> {
     edges: Vec<Edge>,
     /// Deletes whose tombstones reads may leave out.
     hidden: Vec<usize>,
+    /// The same, by the words of a [`WriteSet`].
+    hidden_words: Vec<HiddenWord>,
     late: LateWrites,
     /// In the replica model, the writes that can have reached the replica of each write. Empty until all
     /// `must` sets are settled.
@@ -230,6 +234,7 @@ impl<'h> KeyView<'h> {
             ops,
             edges: Vec::with_capacity(operations.len()),
             hidden: Vec::new(),
+            hidden_words: Vec::new(),
             late: LateWrites::default(),
             reachable: Vec::new(),
             returned_by: OnceLock::new(),
@@ -376,21 +381,6 @@ impl<'h> KeyView<'h> {
         returned.iter().filter(by_then).collect()
     }
 
-    /// True when reads of this key may leave out deletes.
-    pub(crate) fn hides_deletes(&self) -> bool {
-        !self.hidden.is_empty()
-    }
-
-    /// The deletes that reads may leave out.
-    pub(crate) fn hidden_deletes(&self) -> impl Iterator<Item = usize> {
-        self.hidden.iter().copied()
-    }
-
-    /// True for a delete that reads may leave out.
-    pub(crate) fn hides(&self, write: usize) -> bool {
-        self.hidden.binary_search(&write).is_ok()
-    }
-
     /// The operations whose answers a write's context was made of.
     pub(crate) fn sources(&self, write: usize) -> impl Iterator<Item = (OpId, OpView<'_, 'h>)> {
         let record = self.writes[write].record;
@@ -474,7 +464,7 @@ impl<'h> KeyView<'h> {
 
     fn push_write(&mut self, id: OpId, record: &'h OpRecord) {
         if record.is_tombstone && self.history().header.tombstones.may_be_left_out() {
-            self.hidden.push(self.writes.len());
+            self.push_hidden(self.writes.len(), record.invoked);
         }
         let op = self.operation(id);
         let previous = record.previous_write;
@@ -522,40 +512,6 @@ impl<'h> KeyView<'h> {
             sound: true,
             settled: false,
         });
-    }
-
-    /// Whether it is undecided for some read, among those that any linearization contains, if it
-    /// saw some delete. That is so when the read may have left the delete out, nothing that it
-    /// returned may supersede the delete, and the delete was not acknowledged before the read
-    /// began. (With late writes around, what may supersede the delete is too uncertain to rule this
-    /// out.) In the replica model, an empty answer that may leave out a delete has many
-    /// explanations. O(reads · deletes · siblings).
-    pub(crate) fn leaves_deletes_open(&self) -> bool {
-        let is_open = |read: &ReadView<'_>, delete: usize| match self.model() {
-            ObjectModel::Replica => read.returned.len() == 0,
-            ObjectModel::Context => {
-                let superseded = |by: usize| self.writes[by].covers_may().contains(delete);
-                let superseded = |by| self.late.is_empty() && superseded(by);
-                read.visible_may().contains(delete)
-                    && !read.visible_must.contains(delete)
-                    && !read.returned.iter().any(superseded)
-                    && !self.precedes(self.writes[delete].id, read.id)
-            }
-        };
-        let mut reads = self.sound_reads().filter(|read| read.in_order);
-        reads.any(|read| {
-            let mut hidden = self.hidden.iter();
-            hidden.any(|delete| self.may_hide(read, *delete) && is_open(read, *delete))
-        })
-    }
-
-    /// Whether a delete came early enough for a read to leave it out: it was invoked before the
-    /// read completed, or at the same instant without the read's answer.
-    pub(crate) fn may_hide(&self, read: &ReadView<'_>, delete: usize) -> bool {
-        let delete = &self.writes[delete];
-        let had = delete.client == read.client && delete.id > read.id
-            || delete.sources.contains(&read.id);
-        delete.invoked < read.completed || delete.invoked == read.completed && !had
     }
 
     /// The returned sibling that proves that a read did not see `write`, because `write` must

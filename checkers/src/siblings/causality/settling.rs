@@ -236,7 +236,7 @@ impl KeyView<'_> {
 
     /// Adds `write` and all that it may have superseded by time `by`, including what follows if it
     /// took effect late.
-    fn add_past(&self, past: &mut WriteSet, write: usize, by: TimeNs) {
+    pub(super) fn add_past(&self, past: &mut WriteSet, write: usize, by: TimeNs) {
         for write in [Some(write), self.late.last(self, write, by)] {
             let Some(write) = write else { continue };
             past.union_with(self.writes[write].covers_may());
@@ -287,12 +287,7 @@ impl KeyView<'_> {
         for write in view.returned.iter() {
             self.add_past(&mut may, write, completed);
         }
-        for &delete in &self.hidden {
-            let may_be = self.writes[delete].settled && self.may_hide(view, delete);
-            if may_be && !contradicted(delete) {
-                self.add_past(&mut may, delete, completed);
-            }
-        }
+        self.add_hidden_deletes(&mut may, view, |delete| !contradicted(delete));
         // No write before the first one above what was returned must supersede any of it.
         let above = view.returned.iter();
         let above = above.filter_map(|write| self.writes[write].first_above);
