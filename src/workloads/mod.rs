@@ -1,12 +1,12 @@
 //! Workloads, with the documentation and the samples of their messages.
 
 #[cfg(feature = "programs")]
-mod glossary;
+mod messages;
 #[cfg(feature = "programs")]
 mod samples;
 
 #[cfg(feature = "programs")]
-pub use glossary::{glossary, messages};
+pub use messages::messages;
 #[cfg(feature = "programs")]
 pub use samples::{SAMPLES, Sample, samples_of};
 pub use sibcheck_simulator::workloads::*;

@@ -1,5 +1,5 @@
 //! Tests that the output shown in README and the guides is what the program prints, and that the
-//! tables of dialects, invariants, claims, planted bugs and fuzz targets agree with the code.
+//! tables of invariants, claims, planted bugs and fuzz targets agree with the code.
 //!
 //! `SIBCHECK_REGENERATE=1 cargo test --test all outputs_and_tables::` updates the blocks.
 
@@ -8,7 +8,7 @@
 
 use std::{env, fmt::Write, fs, os::unix::fs::symlink, path::PathBuf, sync::OnceLock};
 
-use sibcheck::{fuzzing::TARGETS, workloads::glossary};
+use sibcheck::fuzzing::TARGETS;
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
 use sibcheck_stores::Store;
 
@@ -84,20 +84,6 @@ fn outputs_are_what_is_printed() {
         compared += 1;
     }
     assert!(compared >= 2, "{compared} outputs");
-}
-
-#[test]
-fn the_tables_of_dialects_are_the_programs_own_words() {
-    let path = root().join("docs/reference/messages.md");
-    let should = glossary();
-    for word in [
-        "`kv_resolve_ok`",
-        "| `vc_read_ok` | `values` | list |",
-        "values[].dot",
-    ] {
-        assert!(should.contains(word), "{word}");
-    }
-    compare(&path, "dialects", &should, |is, should| is == should);
 }
 
 /// Each invariant has a row that names its claims, and a section with its statement.

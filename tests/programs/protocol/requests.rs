@@ -10,30 +10,24 @@ use sibcheck::workloads::Dialect;
 
 use crate::support::{ROOT, TEST_NODES, empty_folder, for_each_parallel, have, run_line, search};
 
-/// The fields of each message in a dialect's table, with whether they are required.
+/// The fields of each message as `sibcheck dialects` prints them, with whether they are required.
 fn described(dialect: &str) -> BTreeMap<String, BTreeMap<String, bool>> {
-    let manual = include_str!("../../../docs/reference/messages.md");
-    let (_, section) = manual.split_once(&format!("### `{dialect}`\n\n")).unwrap();
+    let text = sibcheck::workloads::messages(&dialect.parse().unwrap());
     let mut messages = BTreeMap::<_, BTreeMap<_, _>>::new();
-    let (description, _) = section.split_once("```").unwrap();
-    for line in description.lines().filter(|line| line.starts_with("As in")) {
-        let mut names = line.split('`').skip(1).step_by(2);
-        let other = described(names.next().unwrap());
-        messages.extend(names.map(|kind| (kind.to_owned(), other[kind].clone())));
-    }
     let mut kind = "";
-    let rows = description.lines().filter(|line| line.starts_with('|'));
-    for row in rows.skip(2) {
-        let cells: Vec<_> = row
-            .split('|')
-            .map(|cell| cell.trim_matches([' ', '`']))
-            .collect();
-        if !cells[1].is_empty() {
-            kind = cells[1];
+    for line in text
+        .lines()
+        .skip(1)
+        .take_while(|line| !line.starts_with("  →"))
+    {
+        let name = line.split_whitespace().next().unwrap();
+        let is_field = line.starts_with("    ");
+        if !is_field {
+            kind = name;
         }
         let fields = messages.entry(kind.to_owned()).or_default();
-        if !cells[2].is_empty() && !cells[2].contains('[') {
-            fields.insert(cells[2].to_owned(), !row.contains("may be missing"));
+        if is_field && !name.contains('[') {
+            fields.insert(name.to_owned(), !line.contains("may be missing"));
         }
     }
     messages

@@ -1,9 +1,6 @@
 //! Documentation of the built-in dialects, generated from the values with which programs are spoken to.
 
-use std::{
-    collections::BTreeMap,
-    fmt::{self, Write},
-};
+use std::fmt::Write;
 
 use serde_json::Value as Json;
 use sibcheck_simulator::{
@@ -15,18 +12,6 @@ use super::samples::{Sample, samples_of};
 
 /// The type of a message, and its fields.
 type MessageSchema = (String, Vec<FieldDoc>);
-
-/// The messages of every built-in dialect, their fields and one exchange each, as Markdown. Requests that an earlier dialect
-/// has in the same form refer to it.
-pub fn glossary() -> String {
-    let mut text = String::new();
-    let dialects = Dialect::all();
-    for (at, dialect) in dialects.iter().enumerate() {
-        // Writing to a string cannot fail.
-        let _ = write_dialect(&mut text, dialect, &dialects[..at]);
-    }
-    text
-}
 
 /// The messages of a dialect with their fields, and one exchange, as plain text.
 pub fn messages(dialect: &Dialect) -> String {
@@ -50,53 +35,9 @@ fn messages_of(dialect: &Dialect) -> Vec<MessageSchema> {
     with_schema!(dialect.schema(), W, schema => schema.messages())
 }
 
-fn write_dialect(out: &mut String, dialect: &Dialect, earlier: &[Dialect]) -> fmt::Result {
-    writeln!(out, "### `{dialect}`\n")?;
-    let mut rows = String::new();
-    let mut shared: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for pair in messages_of(dialect).chunks(2) {
-        let has_pair = |other: &&Dialect| messages_of(other).chunks(2).any(|its| its == pair);
-        if let Some(other) = earlier.iter().find(has_pair) {
-            let request = format!("`{}`", pair[0].0);
-            shared.entry(other.name()).or_default().push(request);
-        } else {
-            for (kind, fields) in pair {
-                write_message(&mut rows, kind, fields)?;
-            }
-        }
-    }
-    for (other, requests) in shared {
-        let requests = requests.join(", ");
-        writeln!(out, "As in [`{other}`](#{other}): {requests}.\n")?;
-    }
-    if !rows.is_empty() {
-        writeln!(out, "| message | field | type | what it is |")?;
-        writeln!(out, "| --- | --- | --- | --- |\n{rows}")?;
-    }
-    writeln!(out, "```text")?;
-    if let Some(sample) = sample(dialect) {
-        for (arrow, line) in exchange(sample.text) {
-            writeln!(out, "{arrow} {line}")?;
-        }
-    }
-    writeln!(out, "```\n")
-}
-
 /// The longest sample of a dialect.
 fn sample(dialect: &Dialect) -> Option<&'static Sample> {
     samples_of(dialect.name()).max_by_key(|sample| sample.text.len())
-}
-
-fn write_message(out: &mut String, kind: &str, fields: &[FieldDoc]) -> fmt::Result {
-    let mut first_cell = format!("`{kind}`");
-    for (name, form, meaning) in fields {
-        writeln!(out, "| {first_cell} | `{name}` | {form} | {meaning} |")?;
-        first_cell.clear();
-    }
-    if fields.is_empty() {
-        writeln!(out, "| {first_cell} | | | no field is checked |")?;
-    }
-    Ok(())
 }
 
 /// The lines of a sample case after `init`: each request with its answer.
