@@ -108,15 +108,10 @@ fn the_book_has_every_page_and_links_only_to_its_own_files() {
 }
 
 #[test]
-fn hand_written_pages_are_short() {
-    let exempt = ["reference/messages.md", "reference/reports.md"];
+fn pages_are_short() {
     for page in crate::support::manual() {
         let lines = fs::read_to_string(&page).unwrap().lines().count();
-        assert!(
-            lines <= 250 || exempt.iter().any(|name| page.ends_with(name)),
-            "{} has {lines} lines",
-            page.display()
-        );
+        assert!(lines <= 250, "{} has {lines} lines", page.display());
     }
 }
 

@@ -1,10 +1,14 @@
-//! The reference of the JSON reports follows from the source of their types.
+//! The schema of the JSON reports follows from the source of their types.
+//!
+//! `SIBCHECK_REGENERATE=1 cargo test --test all report_reference::` updates it.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use std::{collections::BTreeMap, fmt::Write, fs, path::Path};
+use std::{collections::BTreeMap, env, fs, path::Path};
 
-use crate::support::{blocks::compare, root};
+use serde_json::{Value as Json, json};
+
+use crate::support::root;
 
 /// The files with the types.
 const SOURCES: [&str; 9] = [
@@ -65,71 +69,99 @@ fn structs(root: &Path) -> BTreeMap<String, Vec<Item>> {
     all
 }
 
-/// A link to the section of a type, which is added to those that the page needs.
-fn link(name: &str, needed: &mut Vec<String>) -> String {
+/// A reference to the definition of a type, which is added to those that the schema needs.
+fn reference(name: &str, needed: &mut Vec<String>) -> Json {
     if !needed.iter().any(|other| other == name) {
         needed.push(name.to_owned());
     }
-    format!("[{name}](#{})", name.to_lowercase())
+    json!({"$ref": format!("#/$defs/{name}")})
 }
 
-/// A Rust type in the terms of JSON.
-fn kind(rust: &str, needed: &mut Vec<String>) -> String {
+/// The schema of a Rust type.
+fn schema_of(rust: &str, needed: &mut Vec<String>) -> Json {
     let rust = rust.trim_start_matches("&'static ");
     match rust.strip_suffix('>').and_then(|rust| rust.split_once('<')) {
-        Some(("Option", inner)) => format!("{} or null", kind(inner, needed)),
+        Some(("Option", inner)) => json!({"anyOf": [schema_of(inner, needed), {"type": "null"}]}),
         Some(("BTreeMap", inner)) => {
-            format!("map of {}", kind(inner.split_once(", ").unwrap().1, needed))
+            let values = schema_of(inner.split_once(", ").unwrap().1, needed);
+            json!({"type": "object", "additionalProperties": values})
         }
-        Some((_, inner)) => format!("list of {}", kind(inner, needed)),
+        Some((_, inner)) => json!({"type": "array", "items": schema_of(inner, needed)}),
         None => match rust {
-            "Json" => "JSON".to_owned(),
-            "bool" => "boolean".to_owned(),
-            "u8" | "u32" | "u64" | "usize" | "f64" => "number".to_owned(),
-            "[u32; 2]" | "(usize, usize)" => "two numbers".to_owned(),
-            _ if WORDS.contains(&rust) => "string".to_owned(),
-            _ => link(rust, needed),
+            "Json" => json!({}),
+            "bool" => json!({"type": "boolean"}),
+            "u8" | "u32" | "u64" | "usize" => json!({"type": "integer"}),
+            "f64" => json!({"type": "number"}),
+            "[u32; 2]" | "(usize, usize)" => {
+                json!({"type": "array", "items": {"type": "integer"}, "minItems": 2, "maxItems": 2})
+            }
+            _ if WORDS.contains(&rust) => json!({"type": "string"}),
+            _ => reference(rust, needed),
         },
     }
 }
 
-fn row(field: &Item, needed: &mut Vec<String>) -> String {
-    let (name, rust) = field.line.trim_end_matches(',').split_once(": ").unwrap();
-    let name = name.rsplit(' ').next().unwrap();
-    let mut meaning = field.comment.trim().to_owned();
-    while let Some((before, rest)) = meaning.split_once("[`") {
+/// The comment of an item. The types that it links to are needed, too.
+fn description(item: &Item, needed: &mut Vec<String>) -> String {
+    let mut text = item.comment.trim().to_owned();
+    assert!(!text.is_empty(), "{} has no comment", item.line);
+    while let Some((before, rest)) = text.split_once("[`") {
         let (target, after) = rest.split_once("`]").unwrap();
-        meaning = format!("{before}{}{after}", link(target, needed));
+        reference(target, needed);
+        text = format!("{before}{target}{after}");
     }
-    assert!(!meaning.is_empty(), "{name} has no comment");
-    if field.attributes.contains("flatten") {
-        return format!("| | | {meaning} |");
+    text
+}
+
+/// The schema of a struct, which is the first of these items.
+fn definition(items: &[Item], needed: &mut Vec<String>) -> Json {
+    let (own, fields) = items.split_first().unwrap();
+    let mut descriptions = vec![description(own, needed)];
+    let mut properties = BTreeMap::new();
+    let mut required = Vec::new();
+    for field in fields {
+        let (name, rust) = field.line.trim_end_matches(',').split_once(": ").unwrap();
+        let name = name.rsplit(' ').next().unwrap();
+        if field.attributes.contains("flatten") {
+            descriptions.push(description(field, needed));
+            continue;
+        }
+        let mut schema = schema_of(rust, needed);
+        if !field.attributes.contains("skip_serializing_if") {
+            required.push(name);
+        } else if rust.starts_with("Option") {
+            schema = schema["anyOf"][0].take();
+        }
+        schema["description"] = description(field, needed).into();
+        properties.insert(name, schema);
     }
-    let mut kind = kind(rust, needed);
-    if field.attributes.contains("skip_serializing_if") {
-        kind = kind.replace(" or null", ", optional");
-    }
-    format!("| `{name}` | {kind} | {meaning} |")
+    json!({"description": descriptions.join(" "), "type": "object", "properties": properties, "required": required})
 }
 
 #[test]
-fn the_reference_has_the_fields_of_the_reports() {
-    let root = root();
-    let structs = structs(root);
+fn the_schema_has_the_fields_of_the_reports() {
+    let structs = structs(root());
+    let mut needed = Vec::new();
     let reports = ["Check", "Replay", "Verify", "Conform", "Error"];
-    let mut needed = Vec::from(reports.map(|name| format!("{name}Report")));
-    let mut text = String::new();
-    for at in 0.. {
-        let Some(name) = needed.get(at).cloned() else {
-            break;
-        };
-        let (own, fields) = structs[&name].split_first().unwrap();
-        let head = "| field | type | meaning |\n| --- | --- | --- |";
-        writeln!(text, "\n## {name}\n\n{}\n\n{head}", own.comment.trim()).unwrap();
-        for field in fields {
-            writeln!(text, "{}", row(field, &mut needed)).unwrap();
-        }
+    let reports = reports.map(|name| reference(&format!("{name}Report"), &mut needed));
+    let mut definitions = BTreeMap::new();
+    while let Some(name) = needed.get(definitions.len()).cloned() {
+        let definition = definition(&structs[&name], &mut needed);
+        definitions.insert(name, definition);
     }
-    let page = root.join("docs/reference/reports.md");
-    compare(&page, "fields", &text, |is, should| is == should);
+    let schema = json!({
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "title": "The report of sibcheck with --format json",
+        "anyOf": reports,
+        "$defs": definitions,
+    });
+    let text = format!("{schema:#}\n");
+    let file = root().join("docs/report.schema.json");
+    if env::var_os("SIBCHECK_REGENERATE").is_some() {
+        fs::write(&file, &text).unwrap();
+    }
+    assert!(
+        fs::read_to_string(file).unwrap() == text,
+        "the schema is stale"
+    );
 }

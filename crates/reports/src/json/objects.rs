@@ -1,4 +1,4 @@
-//! The objects of the JSON reports. `docs/reference/reports.md` is generated from these types and their comments.
+//! The objects of the JSON reports. `docs/report.schema.json` is generated from these types and their comments.
 
 #![expect(clippy::struct_field_names, reason = "the manual shows the names")]
 
