@@ -36,7 +36,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     selection: Selection,
 
-    #[arg(long, value_name = "NAME|FILE", conflicts_with = "files", help = lists::dialects())]
+    #[arg(long, value_name = "NAME|FILE", conflicts_with = "files", help = lists::DIALECTS)]
     dialect: Option<NamedDialect>,
 
     #[command(flatten)]

@@ -51,7 +51,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     force: bool,
 
-    #[arg(long, value_name = "NAME|FILE", help = lists::dialects(), help_heading = DECLARATIONS)]
+    #[arg(long, value_name = "NAME|FILE", help = lists::DIALECTS, help_heading = DECLARATIONS)]
     dialect: Option<NamedDialect>,
 
     #[command(flatten, next_help_heading = DECLARATIONS)]

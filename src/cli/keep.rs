@@ -321,7 +321,7 @@ fn keep_plan(
 /// Prints how often a case has failed, and warns if that is seldom. Returns whether it has never failed.
 fn report(Reliability { plan, others }: Reliability) -> Result<bool, Failure> {
     output::print_with_commands(&format!(
-        "it fails in {} of {} replays of its plan, and in {} of {} similar plans\n",
+        "it fails in {} of {} replays of its plan, and in {} of {} variations\n",
         plan.failed, plan.runs, others.failed, others.runs
     ))?;
     if plan.failed + others.failed == 0 {

@@ -1,21 +1,18 @@
 //! Lists of names for help texts, taken from where the names are defined.
 
 use sibcheck_checkers::Claim;
-use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
+use sibcheck_simulator::simulation::FaultName;
 use sibcheck_stores::Store;
-
-use crate::settings::ClaimOrLevel;
 
 fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 
-/// The help text of `--claim`, with the description of its default.
-pub(super) fn claims(default: &str) -> String {
+/// The help text of `--claim`, with the isolation levels and the description of its default.
+pub(super) fn claims(levels: &str, default: &str) -> String {
     format!(
-        "The consistency model to check: {}.\n\nFor transactions, an isolation level: {}.\n\n{default}",
-        list(Claim::ALL.iter().map(|claim| claim.name())),
-        ClaimOrLevel::levels()
+        "The consistency model to check: {}.\n\nFor transactions, an isolation level: {levels}.\n\n{default}",
+        list(Claim::ALL.iter().map(|claim| claim.name()))
     )
 }
 
@@ -30,13 +27,8 @@ pub(super) fn stores(is_accepted: fn(&Store) -> bool) -> String {
 }
 
 /// The help text of `--dialect`.
-pub(super) fn dialects() -> String {
-    let dialects = list(Dialect::all().iter().map(Dialect::name));
-    format!(
-        "The program's message schema: {dialects}, or a file that describes it \
-         (docs/reference/dialect-files.md) [default: detected]"
-    )
-}
+pub(super) const DIALECTS: &str = "The program's message schema: a name that `sibcheck dialects` lists, such as vc or lin-kv, \
+    or a file that describes it (docs/reference/dialect-files.md) [default: detected]";
 
 /// The help text of `--faults`.
 pub(super) fn faults() -> String {

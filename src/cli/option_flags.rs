@@ -54,7 +54,10 @@ impl<const SCOPE: u8> OptionFlags<SCOPE> {
 fn flag(row: &'static Row) -> Arg {
     let help = match row.name {
         "faults" => lists::faults(),
-        "claim" => lists::claims(row.help),
+        "claim" => lists::claims(
+            "one that `sibcheck verify --help` lists, such as serializable",
+            row.help,
+        ),
         _ => row.help.to_owned(),
     };
     let arg = Arg::new(row.name).long(row.name).help(help);

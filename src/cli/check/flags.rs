@@ -43,7 +43,7 @@ pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     pub(in crate::cli) library: LibraryFlags,
 
-    #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
+    #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::DIALECTS)]
     dialect: Option<NamedDialect>,
 
     #[command(flatten)]

@@ -45,6 +45,7 @@ pub(in crate::cli) struct Arguments {
     pub(super) files: Vec<PathBuf>,
 
     #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims(
+        &crate::settings::ClaimOrLevel::levels(),
         "The default is the claim that the history names. Without one, registers are checked as linearizable, and siblings as \
          eventual. Transactions are checked as strict-serializable, but an anomaly that read-uncommitted permits gives exit code 3."
     ))]
