@@ -354,11 +354,11 @@ mod tests {
         let table = format!("--- |\n{}\n", SOURCES.iter().map(row).collect::<String>());
         let manual = std::fs::read_to_string(concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/../../docs/development/search.md"
+            "/../../docs/development/schedule.md"
         ));
         assert!(
             manual.unwrap().contains(&table),
-            "docs/development/search.md should have:\n{table}"
+            "docs/development/schedule.md should have:\n{table}"
         );
     }
 }
