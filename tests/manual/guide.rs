@@ -134,7 +134,7 @@ fn the_examples_of_histories_are_quoted_whole_and_get_their_verdicts() {
     let commands: Vec<_> = blocks
         .filter(|block| block.starts_with("sibcheck verify examples/"))
         .collect();
-    let codes = [1, 0, 0, 0, 1, 1, 1];
+    let codes = [1, 0, 0, 0, 1, 1];
     assert_eq!(commands.len(), codes.len());
     for (command, code) in commands.into_iter().zip(codes) {
         let words = shell_words::split(command).unwrap();

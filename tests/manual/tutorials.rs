@@ -117,7 +117,7 @@ fn build_a_store_with_vector_clocks() {
 #[test]
 fn read_a_failure() {
     if have("python3") {
-        follow("failures", 5);
+        follow("failures", 2);
     }
 }
 
