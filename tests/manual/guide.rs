@@ -49,6 +49,34 @@ fn every_fault_stands_in_the_guide_and_in_the_help() {
 }
 
 #[test]
+fn the_manual_names_every_flag_of_the_everyday_commands() {
+    let pages = crate::support::manual().into_iter();
+    let pages = pages.filter(|page| !page.parent().unwrap().ends_with("development"));
+    let text: String = pages
+        .map(|page| fs::read_to_string(page).unwrap())
+        .collect();
+    let is_gap = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
+    let words: Vec<_> = text.split(is_gap).collect();
+    let mut missing = Vec::new();
+    for command in ["check", "fuzz", "verify", "keep", "replay"] {
+        let help = output_of(root(), &[command.to_owned(), "--help".to_owned()]);
+        let help = String::from_utf8(help.stdout).unwrap();
+        let flags: Vec<_> = help
+            .split(is_gap)
+            .filter(|word| word.starts_with("--"))
+            .collect();
+        assert!(flags.len() > 5, "{help}");
+        missing.extend(
+            flags
+                .into_iter()
+                .filter(|flag| !words.contains(flag))
+                .map(str::to_owned),
+        );
+    }
+    assert!(missing.is_empty(), "{missing:?}");
+}
+
+#[test]
 fn the_table_of_what_is_tolerated_is_the_codes() {
     let mut table =
         "| what a program does | what to do | `--strict` | `sibcheck test` |\n| --- | --- | --- | --- |\n".to_owned();
