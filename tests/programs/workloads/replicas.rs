@@ -79,12 +79,9 @@ fn a_lone_scenario_accuses_no_store_that_shares_files() {
     }
     let folder = empty_folder("replicas-lone-scenario");
     fs::write(folder.join("dialect.toml"), REPLICA).unwrap();
-    let scenario = "put k a via n1\nput k b via n2\nput k c via n3\n";
-    fs::write(
-        folder.join("split.scenario"),
-        format!("partition n1\n{scenario}"),
-    )
-    .unwrap();
+    // No read shows that n1 has seen the other write when it resumes.
+    let scenario = "partition n1\npause n1\nput k b via n1 nowait\nstep 10\nput k c via n2\nresume n1\nstep 10\n";
+    fs::write(folder.join("split.scenario"), scenario).unwrap();
     let replay = |class: &str| {
         let node = root().join("tests/fixtures/nodes/replicas.py");
         let bin = format!("python3 -S {} {class}", node.display());
