@@ -55,11 +55,13 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 fn correct_stores_pass_changed_plans() {
     let folder = empty_folder("fuzz-correct");
     let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
-    run_words(
+    let output = run_words(
         &folder,
         &format!("fuzz {stores} --seed 1 --runs 384 --mutate"),
     )
-    .expect(0, &["runs 1536 ", "raft: VALID"]);
+    .expect(0, &["raft: VALID", "findings 0"]);
+    let complete = output.stdout.matches(", 384 runs ").count();
+    assert_eq!(complete, 4, "{output:?}");
 }
 
 #[test]
