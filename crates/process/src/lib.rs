@@ -49,7 +49,7 @@ pub use lines::{
 };
 pub use namespaces::{NAMESPACE_COMMAND, Namespaces, run_namespace_helper};
 pub use running::{Process, Termination, await_any, await_startup};
-pub use tracer::{Leaks, Tracing};
+pub use tracer::{FileSite, Leaks, Tracing};
 pub use tracer::{addresses_stay_random, forced_steps};
 pub use {
     launch::SpawnOptions,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::random::mixed;
+use sibcheck_process::FileSite;
 use sibcheck_simulator::{
     plans::restarts::{Aim, CrashPoint},
     simulation::Nanos,
@@ -46,11 +47,12 @@ impl FileOperations {
     }
 
     /// Records an operation that a node has reached by `now`. The tracer's site is refined by what the node is handling.
-    pub(super) fn record(&mut self, node: u32, member: &Member, site: u64, now: Nanos) {
+    pub(super) fn record(&mut self, node: u32, member: &Member, site: FileSite, now: Nanos) {
         let Some(event) = self.event else { return };
         let is_of_start = !member.initialised;
+        let FileSite { hash, can_tear } = site;
         let site = mixed(
-            site,
+            hash,
             if is_of_start {
                 2
             } else {
@@ -69,6 +71,7 @@ impl FileOperations {
             nth,
             at: now,
             is_of_start,
+            can_tear,
         };
         self.latest.insert(node, (site, point));
         let (since, nth) = match self.restarts.get_mut(&node).filter(|_| is_of_start) {
@@ -113,11 +116,15 @@ mod tests {
     #[test]
     fn operations_after_the_plan_are_no_sites() {
         let (mut operations, member) = (FileOperations::default(), Member::default());
+        let site = |hash| FileSite {
+            hash,
+            can_tear: false,
+        };
         operations.on_event(Nanos(1));
-        operations.record(0, &member, 1, Nanos(1));
+        operations.record(0, &member, site(1), Nanos(1));
         operations.end_plan();
-        operations.record(0, &member, 1, Nanos(2));
-        operations.record(0, &member, 2, Nanos(3));
+        operations.record(0, &member, site(1), Nanos(2));
+        operations.record(0, &member, site(2), Nanos(3));
         let counts: Vec<_> = operations.by_site.values().map(Vec::len).collect();
         assert_eq!((counts, operations.aims.len()), (vec![1], 1));
     }

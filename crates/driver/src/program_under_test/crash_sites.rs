@@ -100,6 +100,11 @@ impl Site {
         (self.points[0].node, self.points[0].since)
     }
 
+    /// Whether a power loss at it may tear a record.
+    const fn can_tear(&self) -> bool {
+        self.points[0].can_tear
+    }
+
     /// Whether no crash has hit it or was aimed at it.
     const fn is_untried(&self) -> bool {
         !self.is_hit && self.tries == 0 && self.further_tries == 0
@@ -250,8 +255,9 @@ impl CrashSites {
     /// The next plan with a crash.
     ///
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. If there are
-    /// peers, which would repair the damage, a site begins with that one, apart from every other untried site. The sites take turns:
-    /// first those that were not hit, and of these the beginning of the longest job, or else the rarest.
+    /// peers, which would repair the damage, a site begins with that one, apart from every other untried site. One that can tear
+    /// begins with that. The sites take turns: first those that can tear, then those that were not hit, and of these the beginning
+    /// of the longest job, or else the rarest.
     fn next_crash(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
@@ -275,6 +281,7 @@ impl CrashSites {
             (
                 site.points[0].is_of_start != prefers_starts,
                 site.tries,
+                !site.can_tear(),
                 site.is_hit,
                 !site.is_untried(),
                 Reverse(job_lengths.get(&site.job()).copied()),
@@ -282,7 +289,10 @@ impl CrashSites {
                 site.count,
             )
         })?;
-        if site.is_untried() && shape.nodes > 1 {
+        let tearing = outages.iter().position(|outage| *outage == Outage::Torn);
+        if let Some(tearing) = tearing.filter(|_| site.can_tear()) {
+            site.first_ending = tearing;
+        } else if site.is_untried() && shape.nodes > 1 {
             site.first_ending = (self.plans + 1) % 2;
         }
         let turn = (site.first_ending + site.tries) % outages.len();
@@ -290,6 +300,7 @@ impl CrashSites {
         let ending = Ending {
             outage: outages[turn],
             hits_all,
+            is_cut_off: outages[turn] == Outage::Torn && shape.has_nodes_that_write_alone(),
             after_restart: if hits_all {
                 AfterRestart::Reads
             } else {
@@ -305,7 +316,7 @@ impl CrashSites {
         let further = if is_last {
             Vec::new()
         } else {
-            self.further_aims(job, point.node, ending.outage == Outage::Torn)
+            self.further_aims(job, point.node, ending)
         };
         let plan = ending.at_crash_point(&source.run, &source.begun, point, &further);
         let cost = source.cost_of(&plan);
@@ -315,23 +326,37 @@ impl CrashSites {
     /// The aims of the crashes that follow one of `node` in a job.
     ///
     /// A node that was interrupted in a job usually begins it again, so the job's other operations are hit in their order. Then
-    /// come those that a restart or almost any write reaches: the untried ones, and the others if each crash `tears` anew.
-    fn further_aims(&mut self, job: Job, node: u32, tears: bool) -> Vec<Aim> {
+    /// come those that a restart or almost any write reaches: the untried ones, and the others if each crash tears anew.
+    /// A node that is cut off gets all crashes, and none at a message from a peer.
+    fn further_aims(&mut self, job: Job, node: u32, ending: Ending) -> Vec<Aim> {
+        let tears = ending.outage == Outage::Torn;
         let most = self.sites.values().map(|site| site.count).max();
         let is_next =
             |site: &Site| site.is_untried() && site.job() == job && !site.points[0].is_of_start;
         let is_reached = |site: &Site| {
             let is_common = Some(site.count * MAX_RARITY) >= most;
-            is_common && tears || site.is_untried() && (is_common || site.points[0].is_of_start)
+            (is_common || site.can_tear()) && tears
+                || site.is_untried() && (is_common || site.points[0].is_of_start)
         };
         let mut open: Vec<&mut Site> = self.sites.values_mut().collect();
         open.retain(|site| is_next(site) || is_reached(site));
-        open.order_by_key(|site| (!is_next(site), !site.is_untried(), site.points[0].nth));
+        if ending.is_cut_off {
+            open.retain(|site| site.aim.is_some_and(|aim| !aim.is_of_peer));
+        }
+        open.order_by_key(|site| {
+            let is_torn = tears && site.can_tear();
+            (
+                !is_next(site),
+                !is_torn,
+                !site.is_untried(),
+                site.points[0].nth,
+            )
+        });
         let aims = open.into_iter().take(MAX_FURTHER_SITES).filter_map(|site| {
             let is_of_interrupted_job = is_next(site);
             site.further_tries += 1;
             site.aim.map(|aim| Aim {
-                node: if is_of_interrupted_job {
+                node: if is_of_interrupted_job || ending.is_cut_off {
                     node
                 } else {
                     aim.node
@@ -384,6 +409,7 @@ mod tests {
                 since: Nanos(1),
                 nth,
                 at: Nanos(2),
+                can_tear: false,
                 is_of_start: false,
             };
             let site = Site {

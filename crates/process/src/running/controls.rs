@@ -5,7 +5,7 @@ use std::{path::Path, time::Duration};
 use sibcheck_base::{node_clock::NodeClock, time::nanos};
 
 use super::{ExternalError, OPEN_LOG, Process, Tracer};
-use crate::{DiskReport, Leaks, PlannedError};
+use crate::{DiskReport, FileSite, Leaks, PlannedError};
 
 impl Process {
     /// Whether the program is traced, that is on a simulated clock.
@@ -112,8 +112,8 @@ impl Process {
             .map_or_default(Tracer::take_disk_report)
     }
 
-    /// Takes the sites of the file operations since the last call. A *site* is a number that is equal for operations of one kind.
-    pub fn take_sites(&mut self) -> Vec<u64> {
+    /// Takes the sites of the file operations since the last call.
+    pub fn take_sites(&mut self) -> Vec<FileSite> {
         self.tracer.as_mut().map_or_default(Tracer::take_sites)
     }
 

@@ -4,7 +4,7 @@ use std::{io, path::Path, process::Command};
 
 use sibcheck_base::node_clock::NodeClock;
 
-use super::{KnownActivity, Leaks, Tracing};
+use super::{FileSite, KnownActivity, Leaks, Tracing};
 
 /// An uninhabited type, since no program can be traced here.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn take_sites(&mut self) -> Vec<u64> {
+    pub(crate) fn take_sites(&mut self) -> Vec<FileSite> {
         match *self {}
     }
 

@@ -63,6 +63,15 @@ pub enum Role {
     Server,
 }
 
+/// The kind of a file operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileSite {
+    /// A number that is equal for operations of one kind.
+    pub hash: u64,
+    /// Whether it follows an append across sectors, which a power loss may tear.
+    pub can_tear: bool,
+}
+
 /// The longest virtual times that a program's calls take, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WorkTimes {

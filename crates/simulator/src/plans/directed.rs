@@ -272,6 +272,7 @@ pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
     let ending = Ending {
         outage,
         hits_all: false,
+        is_cut_off: shape.has_nodes_that_write_alone(),
         after_restart: AfterRestart::SecondOutage,
     };
     ending.after_steps(&mut of_one, shape, node, STEPS_BEFORE_RESTART);
@@ -285,6 +286,7 @@ pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
     let ending = Ending {
         outage,
         hits_all: true,
+        is_cut_off: false,
         after_restart: AfterRestart::Writes,
     };
     ending.after_steps(&mut of_all, shape, node, steps);

@@ -2,16 +2,19 @@
 //!
 //! A node that has forgotten a version uses it again only if it takes a write before it hears from its peers. The loss shows
 //! only if no later write hides it. And a log that was repaired badly shows only at the start after the next.
-//! Other damage is repaired by any write, so some restarts are followed by none.
+//! Other damage is repaired by any write, so some restarts are followed by none. Peers repair almost anything, so some nodes are
+//! cut off from theirs.
 
 use std::{cmp::Reverse, collections::VecDeque};
+
+use sibcheck_checkers::Claim;
 
 use super::{
     LONG_TIMEOUT, Plan, PlanStep, Shape, StepPosition, Time, leaders::RECOVERIES_TO_START,
 };
 use crate::{
     choices::narrow,
-    simulation::{Fault, Nanos, Outage},
+    simulation::{Fault, FaultName, LeaderFault, Nanos, Outage},
     workloads::WorkloadName,
 };
 
@@ -34,6 +37,8 @@ pub struct CrashPoint {
     pub at: Nanos,
     /// Whether the node had not responded to `init` yet.
     pub is_of_start: bool,
+    /// Whether a power loss there may tear a record.
+    pub can_tear: bool,
 }
 
 /// A file operation as any run may reach it: by a restart of its node, or by a write.
@@ -62,6 +67,16 @@ impl Outage {
     }
 }
 
+impl Shape {
+    /// Whether a node may be cut off from its peers, and still takes writes then.
+    pub fn has_nodes_that_write_alone(&self) -> bool {
+        self.nodes > 1
+            && self.faults.contains(&FaultName::Partition)
+            && !self.agrees_first
+            && !self.has_leader()
+    }
+}
+
 /// What follows the restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AfterRestart {
@@ -80,6 +95,8 @@ pub struct Ending {
     pub outage: Outage,
     /// Whether the other nodes go down with it.
     pub hits_all: bool,
+    /// Whether the node is cut off from its peers until the end.
+    pub is_cut_off: bool,
     /// What the node gets afterwards.
     pub after_restart: AfterRestart,
 }
@@ -108,7 +125,31 @@ impl Ending {
         for aim in further {
             at = self.add_further(&mut plan, *aim, at, &mut spare);
         }
+        // The last crash may have torn a record, too.
+        if let Some(last) = further.last().filter(|_| self.outage == Outage::Torn) {
+            let key = plan.add_key().unwrap_or(0);
+            let write = spare.writes.pop_front();
+            add_client(&mut plan, [write, None], last.node, key, at);
+            let ending = Self {
+                after_restart: AfterRestart::Reads,
+                ..self
+            };
+            let begin_ns = at + Nanos(plan.timeout_ns.0 / 4);
+            at = ending.add(&mut plan, last.node, begin_ns, &[key], &mut spare);
+        }
+        self.cut_off(&mut plan, point.node, point.at + Nanos(1), at);
         plan
+    }
+
+    /// Cuts the node off for some time, if this ending does so.
+    fn cut_off(self, plan: &mut Plan, node: u32, begin_ns: Nanos, end_ns: Nanos) {
+        if self.is_cut_off {
+            plan.faults.push(Fault {
+                what: LeaderFault::Partition.of(node, plan.nodes),
+                begin_ns,
+                end_ns,
+            });
+        }
     }
 
     /// Adds a crash that is aimed at a file operation, between a write and a read of a key of its own. Returns when that is over.
@@ -169,7 +210,8 @@ impl Ending {
             let writes = [spare.writes.pop_front(), spare.writes.pop_front()];
             add_client(plan, writes, node, key, at);
         }
-        self.add(plan, node, at + margin, &keys, &mut spare);
+        let end_ns = self.add(plan, node, at + margin, &keys, &mut spare);
+        self.cut_off(plan, node, at + margin, end_ns);
         plan.drop_unused_keys();
     }
 
@@ -185,7 +227,12 @@ impl Ending {
         let is_repeated = self.after_restart == AfterRestart::SecondOutage;
         // A read shows what a write would replace. But it may also repair a forgotten version, so some plans have none.
         let reads_first = plan.workload() != WorkloadName::Siblings || !is_repeated;
-        for _ in 0..=u32::from(is_repeated) {
+        // Under the claim eventual, only the final reads of a register must show a loss.
+        let writes_hide_losses =
+            plan.workload() == WorkloadName::Registers && plan.claim == Claim::Eventual;
+        for round in 0..=u32::from(is_repeated) {
+            let only_reads =
+                self.after_restart == AfterRestart::Reads || round > 0 && writes_hide_losses;
             let end_ns = begin_ns + DOWNTIME;
             for offset in 0..if self.hits_all { plan.nodes } else { 1 } {
                 let what = self.outage.of((node + offset) % plan.nodes, None);
@@ -197,7 +244,7 @@ impl Ending {
             }
             for &key in keys {
                 let mut write = spare.writes.pop_front();
-                if self.after_restart == AfterRestart::Reads && spare.read.is_some() {
+                if only_reads && spare.read.is_some() {
                     write = None;
                 }
                 let read = if reads_first || write.is_none() {
@@ -316,7 +363,6 @@ pub(super) fn add_client(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::FaultName;
     use crate::{
         plans::{SeededChoices, directed::restarts, generate},
         workloads::Dialect,
@@ -334,6 +380,7 @@ mod tests {
             let ending = Ending {
                 outage: Outage::Crash,
                 hits_all: false,
+                is_cut_off: false,
                 after_restart: AfterRestart::Reads,
             };
             let point = CrashPoint {
@@ -341,6 +388,7 @@ mod tests {
                 since: Nanos(1),
                 nth: 1,
                 at: Nanos(2),
+                can_tear: false,
                 is_of_start: false,
             };
             let further = [true, false].map(|is_of_start| Aim {

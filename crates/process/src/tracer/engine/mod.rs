@@ -66,7 +66,7 @@ use sibcheck_base::{
     random::mixed,
 };
 
-use super::{Leaks, Tracing};
+use super::{FileSite, Leaks, Tracing};
 use crate::SpawnOptions;
 pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
@@ -237,7 +237,7 @@ impl Tracer {
     }
 
     /// Takes the sites of the file operations since the last call.
-    pub(crate) fn take_sites(&mut self) -> Vec<u64> {
+    pub(crate) fn take_sites(&mut self) -> Vec<FileSite> {
         std::mem::take(&mut self.sites.recorded)
     }
 

@@ -15,7 +15,7 @@ use super::{
     Call,
     operands::{Change, Operand},
 };
-use crate::sparse::SECTOR_BYTES;
+use crate::{FileSite, sparse::SECTOR_BYTES};
 
 /// The most sites that wait to be taken.
 const MAX_RECORDED: usize = 1 << 16;
@@ -24,7 +24,7 @@ const MAX_RECORDED: usize = 1 << 16;
 #[derive(Debug, Default)]
 pub(in super::super) struct Sites {
     /// Those that were not taken yet, oldest first.
-    pub(in super::super) recorded: Vec<u64>,
+    pub(in super::super) recorded: Vec<FileSite>,
     /// The hash of the latest operation's syscall and name.
     latest: u64,
     /// The file of that operation and its length before it, if they are known.
@@ -43,10 +43,9 @@ impl Sites {
         };
         let own = mixed(stable_hash(call.name), stable_hash(&pattern(&path)));
         if self.recorded.len() < MAX_RECORDED {
-            self.recorded.push(mixed(
-                mixed(self.latest, own),
-                (can_tear && follows_long_append).into(),
-            ));
+            let can_tear = can_tear && follows_long_append;
+            let hash = mixed(mixed(self.latest, own), can_tear.into());
+            self.recorded.push(FileSite { hash, can_tear });
         }
         self.latest = own;
         self.latest_file = length.map(|length| (path, length));
