@@ -126,6 +126,36 @@ fn an_upgrade_that_loses_the_files_is_found_and_its_plan_needs_both_programs() {
     run_line(&folder, alone).expect(3, &["--upgrade-from"]);
 }
 
+/// Checks the store with a log on three nodes, which repair each other.
+fn check_log(name: &str, bug: &str, options: &str) -> CommandOutput {
+    let store = fs::read_to_string(Path::new(TEST_NODES).join("gossip_log.py")).unwrap();
+    let folder = project(&format!("scenarios-{name}"), &[("store.py", &store)]);
+    let check = "check --dialect lin-kv --claim eventual --nodes 3 --seed 1 --shrink-for 0s";
+    run_line(
+        &folder,
+        &format!("{check} --bin 'python3 -SB store.py {bug}' {options}"),
+    )
+}
+
+#[test]
+fn a_log_with_two_formats_is_read_after_an_upgrade() {
+    if have("python3") {
+        let options =
+            "--faults stop --leave-out all,cas --runs 1 --upgrade-from 'python3 -SB store.py old'";
+        check_log("formats", "", options).expect(0, &["upgrade"]);
+        check_log("formats", "one-format", options).expect(1, &["Lost write", "its upgrade"]);
+    }
+}
+
+#[test]
+fn peers_do_not_hide_the_writes_that_follow_a_torn_record() {
+    if have("python3") {
+        let options = "--faults partition,power-loss --leave-out cas --runs 4";
+        check_log("torn", "", options).expect(0, &[]);
+        check_log("torn", "keeps-torn", options).expect(1, &["Lost write", "lost power"]);
+    }
+}
+
 #[test]
 fn input_piles_up_beyond_one_read() {
     if have("python3") {

@@ -83,6 +83,9 @@ const FAULTS: [(First, Second); 15] = [
 const RACING_WRITES: u32 = 3;
 const RACE_TIME: Nanos = Nanos::from_millis(20);
 
+/// A time in which all messages in flight arrive.
+const LONG_DOWNTIME: Nanos = Nanos::from_millis(10);
+
 /// What a script does with its key in one phase.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Move {
@@ -249,10 +252,14 @@ impl Run<'_> {
         outage.of(node, None)
     }
 
+    /// Restarts some nodes. Several stay down until their messages are lost, since these would repair what they forget.
     fn restart(&mut self, nodes: &[u32]) -> Result<(), StepError> {
         self.change(Change::Begin(
             nodes.iter().map(|node| self.outage(*node)).collect(),
         ))?;
+        if nodes.len() > 1 {
+            self.builder.wait(LONG_DOWNTIME);
+        }
         self.change(Change::Restart(
             nodes.iter().copied().map(Target::Node).collect(),
         ))
@@ -328,11 +335,15 @@ impl Run<'_> {
         }
         ending.map(|ending| self.change(ending)).transpose()?;
         requests(self, 2)?;
-        // A log that was repaired badly shows only at the start after the next.
-        if (first, second) == (First::Nothing, Second::Restart(Role::Hit)) {
-            self.restart(&[hit])?;
+        // A log that was repaired badly, or that has two formats, shows only at the start after the next.
+        let may_restart = self.shape.harshest_restart().is_some();
+        match (first, second) {
+            (First::Nothing, Second::UpgradeAll) => self.restart(&all),
+            (First::Nothing, Second::Restart(Role::Hit)) | (First::Upgraded, _) if may_restart => {
+                self.restart(&[hit])
+            }
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     /// Adds the one script whose requests overlap, on the key at this position: a read, and at once a write at each of a few
