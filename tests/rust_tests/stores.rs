@@ -17,6 +17,7 @@ mod data_types;
 #[allow(dead_code, unreachable_pub)]
 mod register_node;
 
+use crate::support::search::quick_or_full;
 use data_types::{DottedMap, RegisterMap};
 
 #[test]
@@ -100,8 +101,11 @@ fn a_program_is_held_to_an_isolation_level_and_may_fail() {
     let dialect: Dialect = "store-2pc-snapshots".parse().unwrap();
     // Snapshots allow write skew without any fault.
     let quick = Check::new().runs(3).faults([]).leave_out("all");
-    let check = crate::support::search::quick_or_full(quick, Check::new().runs(8));
-    check.program(node, dialect.clone()).unwrap();
+    let check = quick_or_full(quick, Check::new().runs(8));
+    let with_faults = Check::new().runs(1).operations(40).leave_out("all");
+    quick_or_full(&with_faults, &check)
+        .program(node, dialect.clone())
+        .unwrap();
     let problem = check
         .isolation(Level::STRICT_SERIALIZABLE)
         .program(node, dialect.clone())
