@@ -436,7 +436,12 @@ impl Describer<'_> {
             .data
             .to_json();
         let written = self.op(write).write().value.data.to_json();
-        Some(if self.op(write).key != self.op(read).key {
+        Some(if self.is_delete(write) {
+            format!(
+                "It is the tombstone of the delete by {}, but the response does not mark it as one",
+                self.client(write)
+            )
+        } else if self.op(write).key != self.op(read).key {
             format!(
                 "{} wrote it to key {} instead",
                 self.who(write),

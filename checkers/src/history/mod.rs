@@ -331,6 +331,18 @@ pub struct Value {
     pub data: Data,
 }
 
+impl Value {
+    /// The text that a delete with this tag sends as its value, by which its tombstone is recognized.
+    pub fn delete_marker(tag: u64) -> String {
+        format!("deleted-{tag}")
+    }
+
+    /// The tag of the delete that has this marker.
+    pub fn tag_of_marker(marker: &str) -> Option<u64> {
+        marker.strip_prefix("deleted-")?.parse().ok()
+    }
+}
+
 /// What a store reported as the version of one value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Version {

@@ -5,7 +5,7 @@
 
 use crate::{
     claim::{Claim, Promise},
-    history::History,
+    history::{History, OpId},
     index::number,
     parallel::{both, map_each},
     siblings::{
@@ -38,6 +38,8 @@ struct KeyResults {
     violations: Vec<Violation>,
     /// True when something was lost for a reason other than wrong versions.
     lost_beside_versions: bool,
+    /// The dropped siblings that a lost write supersedes.
+    superseded_drops: Vec<OpId>,
     situations: Situations,
     /// Why a lost update could go unnoticed on this key.
     no_final_read: Option<Reason>,
@@ -100,8 +102,9 @@ impl SiblingAnalysis {
             }));
         }
         let beside_versions = self.keys.iter().any(|key| key.lost_beside_versions);
-        violations
-            .order_by_key(|violation: &Violation| report_order::rank(violation, beside_versions));
+        let drops = self.keys.iter().flat_map(|key| &key.superseded_drops);
+        let drops = drops.copied().collect();
+        violations.order_by_key(|violation| report_order::rank(violation, beside_versions, &drops));
         let of_history = self.untested(promise, &exercised, violations.is_empty());
         let of_history = of_history.map(|reason| Unknown { key: None, reason });
         unknown.splice(0..0, of_history);
@@ -184,6 +187,7 @@ impl KeyResults {
         Self {
             exercised,
             lost_beside_versions: report_order::beside_versions(&view, &clocks, &violations),
+            superseded_drops: report_order::superseded_drops(&view, &violations),
             violations,
             situations,
             no_final_read: no_final_read(&view),

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::history::{Data, History, OpId, Status};
+use crate::history::{Data, History, OpId, Status, Value};
 
 /// How many operations before the read are searched for a write to another key.
 const MAX_LOOKBACK: usize = 1_000;
 
-/// A recent write of a returned sibling to another key. Otherwise, among `operations`, those of the read's key: the write
-/// whose value most resembles the sibling, or else the only acknowledged one that no read returned.
+/// The delete whose marker a returned sibling is, or a recent write of it to another key. Otherwise, among `operations`, those
+/// of the read's key: the write whose value most resembles the sibling, or else the only acknowledged one that no read returned.
 /// Linear in the size of their values.
 pub(crate) fn mangled_write(
     history: &History,
@@ -22,6 +22,14 @@ pub(crate) fn mangled_write(
         siblings.map(|sibling| text(&sibling.value.data))
     };
     let garbage = returned_by(&read).nth(sibling)?;
+    let tag = Value::tag_of_marker(&garbage);
+    let is_its_delete = |id: &&OpId| {
+        let write = operation(id).write();
+        tag.is_some() && write.tombstone && write.value.tag == tag
+    };
+    if let Some(delete) = operations.iter().find(is_its_delete) {
+        return Some(*delete);
+    }
     let intact: BTreeSet<String> = returned_by(&read).collect();
     let is_earlier_write = |id: &&OpId| {
         let op = operation(id);

@@ -10,6 +10,10 @@
 //!
 //! The same holds for a superseded sibling that was returned: if its version does lie below, the
 //! replica kept it for another reason.
+//!
+//! A sibling was not dropped wrongly if a later write or a delete has superseded it. Then the loss of that one is reported first.
+
+use std::collections::BTreeSet;
 
 use crate::{
     history::{OpId, Version},
@@ -73,11 +77,47 @@ fn covers(upper: &Version, lower: &Version) -> bool {
     }
 }
 
+/// The dropped siblings among these violations of a key that one of its lost writes supersedes. O(writes) for each pair of
+/// violations.
+pub(crate) fn superseded_drops(view: &KeyView<'_>, violations: &[Violation]) -> Vec<OpId> {
+    let place = |op: OpId| view.writes.iter().position(|write| write.id == op);
+    let lost = violations
+        .iter()
+        .filter_map(|violation| match violation.finding {
+            SiblingFinding::UpdateLost { write, .. } => place(write),
+            _ => None,
+        });
+    let is_superseded = |dropped: usize| {
+        lost.clone()
+            .any(|lost| lost != dropped && view.writes[lost].covers_must.contains(dropped))
+    };
+    let drops = violations.iter().filter_map(dropped_sibling);
+    drops
+        .filter(|write| place(*write).is_some_and(is_superseded))
+        .collect()
+}
+
+/// The write that a violation reports as a dropped sibling.
+const fn dropped_sibling(violation: &Violation) -> Option<OpId> {
+    match violation.finding {
+        SiblingFinding::SiblingDropped { write, .. } => Some(write),
+        _ => None,
+    }
+}
+
 /// The sort key of a violation in a report, smallest first. `beside_versions` tells whether that
-/// holds for any key.
-pub(crate) fn rank(violation: &Violation, beside_versions: bool) -> (bool, Invariant) {
+/// holds for any key, and `superseded_drops` are those of all keys.
+pub(crate) fn rank(
+    violation: &Violation,
+    beside_versions: bool,
+    superseded_drops: &BTreeSet<OpId>,
+) -> (bool, bool, Invariant) {
     let invariant = violation.invariant;
-    (invariant.is_of_clocks() && beside_versions, invariant)
+    (
+        invariant.is_of_clocks() && beside_versions,
+        dropped_sibling(violation).is_some_and(|write| superseded_drops.contains(&write)),
+        invariant,
+    )
 }
 
 /// The position of the violation that clients suffer from, if the first one is the wrong version that caused it.

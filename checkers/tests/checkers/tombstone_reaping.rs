@@ -327,3 +327,34 @@ fn a_value_below_an_acknowledged_delete_does_not_come_back() {
     // A concurrent delete has replaced nothing, and reads leave it out.
     assert_ne!(outcome(r#"{"n2":1}"#), Outcome::Violated);
 }
+
+/// The explanation and the number of steps of the first violation.
+fn first_proof(text: &str) -> (String, usize) {
+    let history = history(text);
+    let first = verdict(&history, Eventual).violations.remove(0);
+    let details = first.explanation(&history).details.join(" ");
+    (first.sentence(&history) + &details, first.evidence.len())
+}
+
+#[test]
+fn a_sibling_that_was_deleted_is_not_reported_as_dropped() {
+    let writes = "c1@n1 write a\nc2@n1 write b\n";
+    let (sentence, _) = first_proof(&format!("{writes}c3@n2 final a"));
+    assert!(sentence.starts_with("Dropped sibling"), "{sentence}");
+    let deleted = "c1@n1 read a b\nc1@n1 tag=7 delete after 2\n";
+    let (sentence, _) = first_proof(&format!("{writes}{deleted}c3@n2 final a"));
+    assert!(
+        sentence.starts_with("Lost write: c1's delete"),
+        "{sentence}"
+    );
+}
+
+#[test]
+fn a_tombstone_without_its_mark_is_traced_to_its_delete() {
+    let (sentence, steps) = first_proof("c1@n1 tag=7 delete\nc2@n1 final deleted-7");
+    assert!(
+        sentence.contains("tombstone of the delete by c1"),
+        "{sentence}"
+    );
+    assert_eq!(steps, 2);
+}

@@ -9,14 +9,14 @@ use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{
     ObjectModel,
-    history::{Name, Version},
+    history::{Name, Value, Version},
 };
 use sibcheck_clocks::{Actor, ClockForm, VectorClock};
 use sibcheck_stores::Key;
 
 use super::{
     ClientBehaviour, Context, Contexts, Reply, Schema, SiblingPayload, Siblings, TaggedValue,
-    decoder::{Decoder, ObservedFormat, OpKind, delete_marker},
+    decoder::{Decoder, ObservedFormat, OpKind},
     reported,
 };
 use crate::{
@@ -204,7 +204,7 @@ impl Codec<'_> {
     fn encode_value(&self, value: TaggedValue) -> Json {
         match value.position {
             Some(at) => self.values.get(at as usize).cloned().unwrap_or_default(),
-            None => delete_marker(value.tag).into(),
+            None => Value::delete_marker(value.tag).into(),
         }
     }
 

@@ -57,16 +57,6 @@ pub(crate) struct Decoder<'a> {
     pub(crate) observed: &'a mut ObservedFormat,
 }
 
-/// Returns the marker that a delete with this tag sends as its value.
-pub(crate) fn delete_marker(tag: u64) -> String {
-    format!("deleted-{tag}")
-}
-
-/// Parses the tag of a delete from its marker.
-fn parse_delete_tag(value: &Json) -> Option<u64> {
-    value.as_str()?.strip_prefix("deleted-")?.parse().ok()
-}
-
 impl Decoder<'_> {
     /// Decodes the response to a request.
     pub(crate) fn decode(
@@ -267,7 +257,7 @@ impl Decoder<'_> {
             return Ok(None);
         }
         let data = read_schema.value.require_within(item)?;
-        let value = match parse_delete_tag(data) {
+        let value = match data.as_str().and_then(Value::tag_of_marker) {
             tag @ Some(_) if tombstone => Value {
                 tag,
                 data: Data::NULL,
