@@ -134,7 +134,8 @@ const fn class(kind: &SpanKind) -> &'static str {
         | SpanKind::PowerLoss
         | SpanKind::DiskLoss
         | SpanKind::OldDisk
-        | SpanKind::Stop => "down",
+        | SpanKind::Stop
+        | SpanKind::Upgrade => "down",
         SpanKind::Pause | SpanKind::Leave => "away",
         SpanKind::Messages | SpanKind::Partition(_) | SpanKind::Clock | SpanKind::Event(_) => "odd",
     }

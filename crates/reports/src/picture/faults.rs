@@ -64,6 +64,8 @@ pub enum SpanKind {
     OldDisk,
     /// The node was ended in good order.
     Stop,
+    /// The same, and it came back as the new program.
+    Upgrade,
     /// The node stood still.
     Pause,
     /// The node was no member of the cluster.
@@ -85,6 +87,7 @@ impl SpanKind {
             Self::DiskLoss => "disk lost",
             Self::OldDisk => "old disk",
             Self::Stop => "stop",
+            Self::Upgrade => "upgrade",
             Self::Pause => "pause",
             Self::Leave => "left",
             Self::Clock => "wrong clock",
@@ -96,7 +99,12 @@ impl SpanKind {
     pub const fn restarts(&self) -> bool {
         matches!(
             self,
-            Self::Crash | Self::PowerLoss | Self::DiskLoss | Self::OldDisk | Self::Stop
+            Self::Crash
+                | Self::PowerLoss
+                | Self::DiskLoss
+                | Self::OldDisk
+                | Self::Stop
+                | Self::Upgrade
         )
     }
 }
@@ -205,7 +213,8 @@ impl DrawnFault<'_> {
             FaultKind::PowerLoss(_) => SpanKind::PowerLoss,
             FaultKind::DiskLoss(_) => SpanKind::DiskLoss,
             FaultKind::OldDisk(_) => SpanKind::OldDisk,
-            FaultKind::Stop(_) | FaultKind::Upgrade(_) => SpanKind::Stop,
+            FaultKind::Stop(_) => SpanKind::Stop,
+            FaultKind::Upgrade(_) => SpanKind::Upgrade,
             FaultKind::Pause(_) => SpanKind::Pause,
             FaultKind::Leave(_) => SpanKind::Leave,
             FaultKind::Clock { .. } => SpanKind::Clock,
