@@ -267,10 +267,6 @@ pub(super) fn take_results<S: Subject>(
                 checked.shape = Shape::of_program(dialect.clone(), plan.nodes);
             }
             checked.shape.claim = plan.claim;
-            plans
-                .context
-                .observer
-                .note(&format!("the failure is that of {which}"));
             proof
                 .notes
                 .push(format!("this is {which}; --no-kept skips it"));

@@ -49,10 +49,13 @@ impl Report {
             .fold(Exit::Holds, Exit::and)
     }
 
-    /// The verdict on one result. An interrupted check is never valid.
+    /// The verdict on one result. A check is never valid if it was interrupted, or if a kept case has tested nothing.
     pub fn outcome_of(&self, result: &SubjectResult) -> Outcome {
+        let is_open = |case: &KeptResult| Exit::from(case.state) == Exit::Inconclusive;
         match result.outcome() {
-            Outcome::Valid if self.interrupted.is_some() => Outcome::Unknown,
+            Outcome::Valid if self.interrupted.is_some() || self.kept.iter().any(is_open) => {
+                Outcome::Unknown
+            }
             outcome => outcome,
         }
     }
