@@ -174,7 +174,8 @@ impl RunCounter {
         let text = match self.total {
             Some(total) if others == 0 => format!("{done} of {total} runs"),
             Some(total) => format!("{done} of {total} runs, plus {others} directed"),
-            None => count(done + others, "run"),
+            None if others == 0 => count(done, "run"),
+            None => format!("{}, plus {others} directed", count(done, "run")),
         };
         // A terminal cuts off the end of a long line.
         self.task.describe(if output::shows_bars() {
