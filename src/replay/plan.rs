@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use sibcheck_base::outside;
+use sibcheck_base::{numbers::count, outside};
 use sibcheck_campaign::{
-    Assumptions, FirstFailure, Purpose, RunError, Subject,
+    Assumptions, FirstFailure, ObservedRun, Purpose, RunError, Subject,
     kept::{KeptPlan, KeptRun, Replaying, identity},
     logs::anomaly_of,
 };
-use sibcheck_checkers::Outcome;
+use sibcheck_checkers::{Outcome, history::Status};
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{KeptCase, Replay};
 use sibcheck_results::{
@@ -213,7 +213,17 @@ fn what_was_tested(KeptRun { plan, observed, .. }: &KeptRun) -> String {
         (_, Some(InvariantName(violated))) if !observed.run.has_exercised(violated) => {
             format!("valid, but this run could not check {violated}")
         }
+        _ if plan.is_scenario() => format!("valid{}", unsuccessful_requests(observed)),
         _ => "valid".to_owned(),
+    }
+}
+
+/// Says how many requests of a run were refused or not answered, if any. A scenario without them may not test what it should.
+fn unsuccessful_requests(observed: &ObservedRun) -> String {
+    let operations = observed.run.operations();
+    match operations.filter(|op| op.status != Status::Ok).count() {
+        0 => String::new(),
+        failed => format!(", but {} did not succeed", count(failed as u64, "request")),
     }
 }
 

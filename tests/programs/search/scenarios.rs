@@ -73,6 +73,22 @@ fn a_wrong_step_is_named_with_its_line() {
 }
 
 #[test]
+fn requests_without_success_are_named_and_keywords_may_be_capitals() {
+    let folder = folder("unanswered", "PUT a b\nKILL n1\nPUT a c BLIND VIA n1\n");
+    run_line(&folder, "replay --store dotted case.scenario")
+        .expect(0, &["valid, but 1 request did not succeed"]);
+}
+
+#[test]
+fn a_failure_of_the_old_program_is_named() {
+    if have("python3") {
+        let folder = folder("old", "write k 1\nupgrade n1\n");
+        let options = "--nodes 1 --upgrade-from false case.scenario";
+        run(&folder, "replay", "", options).expect(4, &["--upgrade-from ran on n"]);
+    }
+}
+
+#[test]
 fn a_held_message_is_overtaken_and_one_that_never_comes_tests_nothing() {
     if !have("python3") {
         return;
@@ -89,7 +105,7 @@ fn a_held_message_is_overtaken_and_one_that_never_comes_tests_nothing() {
     run(&folder, "replay", "no-gossip", "--nodes 3 case.scenario").expect(3, &["line 1"]);
     keep(&folder);
     let options = format!("{SEARCH} --nodes 3 --faults reorder --runs 1 --ops 20");
-    run(&folder, "check", "", &options).expect(3, &["does not happen"]);
+    run(&folder, "check", "", &options).expect(3, &["does not happen", "program: UNKNOWN"]);
 }
 
 #[test]
@@ -120,6 +136,12 @@ fn an_upgrade_that_loses_the_files_is_found_and_its_plan_needs_both_programs() {
     let mut lines = report.stdout.lines();
     let step = lines.find(|line| line.contains("for its upgrade")).unwrap();
     assert!(!step.contains("missed"), "{step}");
+    let page = folder.join("sibcheck-results/program-seed-1/report.html");
+    assert!(
+        fs::read_to_string(page)
+            .unwrap()
+            .contains(" upgrade</tspan>")
+    );
     run_row(&folder, &report, "replay").expect(1, &[]);
     let alone =
         "replay --bin 'python3 -SB store.py renamed' sibcheck-results/program-seed-1/plan.json";

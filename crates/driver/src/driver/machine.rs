@@ -76,6 +76,15 @@ impl<W: Workload> External<'_, W> {
                 failure = with_date(failure, machine.date);
             }
         }
+        let nodes = self.names.iter().zip(&self.members);
+        let old: Vec<_> = nodes
+            .filter(|(_, member)| member.is_old && self.program.old_argv.is_some())
+            .map(|(name, _)| name.as_str())
+            .collect();
+        if !old.is_empty() {
+            let old = old.join(", ");
+            failure = failure.with_note(&format!("the program of --upgrade-from ran on {old}"));
+        }
         Some(failure)
     }
 }

@@ -230,7 +230,7 @@ fn transaction(line: &Line<'_>) -> Parsed {
     let verb = |word: &str| {
         VERBS
             .iter()
-            .find(|(name, _)| *name == word)
+            .find(|(name, _)| name.eq_ignore_ascii_case(word))
             .map(|(_, verb)| *verb)
     };
     let (pairs, _) = line.rest.as_chunks();
@@ -305,7 +305,10 @@ fn clock(line: &Line<'_>) -> Parsed {
 
 fn disk_error(line: &Line<'_>) -> Parsed {
     let (node, word) = line.node_and_word()?;
-    let Some(&(_, error)) = DISK_ERRORS.iter().find(|(name, _)| *name == word) else {
+    let Some(&(_, error)) = DISK_ERRORS
+        .iter()
+        .find(|(name, _)| name.eq_ignore_ascii_case(word))
+    else {
         return wrong("the errors of a disk are io, no-space, short-write and stall: name one");
     };
     begin(FaultKind::DiskError {
@@ -353,8 +356,10 @@ fn message(line: &Line<'_>, effect: MessageEffect) -> Parsed {
     };
     for option in words[1..].chunks(2) {
         match option {
-            [word, node] if word == "from" => fault.from = Some(line.node(node)?),
-            [word, node] if word == "to" => fault.to = Some(line.node(node)?),
+            [word, node] if word.eq_ignore_ascii_case("from") => {
+                fault.from = Some(line.node(node)?)
+            }
+            [word, node] if word.eq_ignore_ascii_case("to") => fault.to = Some(line.node(node)?),
             _ => {
                 return wrong(format!(
                     "write it as {}, then from NODE or to NODE",
@@ -368,12 +373,13 @@ fn message(line: &Line<'_>, effect: MessageEffect) -> Parsed {
 
 fn network(line: &Line<'_>) -> Parsed {
     let words = line.some()?;
+    let name = words[0].to_lowercase();
     let probability_ppm = match &words[1..] {
-        [] if words[0] == "reorder" => return begin(FaultKind::Reorder),
+        [] if name == "reorder" => return begin(FaultKind::Reorder),
         [percent] => u32::try_from(bounded(percent, 100, "percentage")?).unwrap_or(0) * 10_000,
         _ => 0,
     };
-    begin(match (words[0].as_str(), probability_ppm) {
+    begin(match (name.as_str(), probability_ppm) {
         ("loss", 1..) => FaultKind::Loss { probability_ppm },
         ("client-loss", 1..) => FaultKind::ClientLoss { probability_ppm },
         ("service-loss", 1..) => FaultKind::ServiceLoss { probability_ppm },

@@ -205,16 +205,17 @@ impl<'w> Line<'w> {
                 let name = options.next();
                 name.ok_or_else(|| StepError::new(format!("{word} needs {of} after it")))
             };
-            match word.as_str() {
+            match word.to_lowercase().as_str() {
                 "via" => via = Some(self.node(named("a node")?)?),
                 "as" => client = Some(named("the name of a client")?.clone()),
-                flag if flags.contains(&flag) => given_flags.push(flag),
-                other => return self.refuse_option(other, &flags),
+                flag if flags.contains(&flag) => given_flags.push(flag.to_owned()),
+                _ => return self.refuse_option(word, &flags),
             }
         }
+        let has_flag = |name: &str| given_flags.iter().any(|flag| flag == name);
         let has_key = self.grammar.has_keys && self.form.split(' ').nth(1) == Some("KEY");
         let request = Request {
-            operation: operation(given, given_flags.contains(&"blind"))?,
+            operation: operation(given, has_flag("blind"))?,
             key: given
                 .first()
                 .filter(|_| has_key)
@@ -222,7 +223,7 @@ impl<'w> Line<'w> {
                 .unwrap_or_default(),
             via,
             client,
-            nowait: given_flags.contains(&"nowait"),
+            nowait: has_flag("nowait"),
         };
         Ok(Step::Request(request).into())
     }
