@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sibcheck_base::numbers::count;
 
 use super::{Describer, time, timeline::FaultInSpan};
-use crate::history::{AffectedMessage, FaultKind, FaultRecord, NAMELESS, Name, Party};
+use crate::history::{AffectedMessage, FaultKind, FaultRecord, NAMELESS, Name, Party, TimeNs};
 use crate::object::Object;
 
 /// The largest number of messages of a fault that are listed.
@@ -79,11 +79,30 @@ impl<A: Object> Describer<'_, A> {
 
     /// `at 14 ms n2 lost its disk; it restarted at 20 ms`
     fn went_down(&self, fault: &FaultRecord, node: u32, how: &str, messages: u64) -> String {
+        let faults = self.history.faults.iter();
+        let outages = faults.filter(|other| other.kind.takes_down() == Some(node));
+        let covers =
+            |other: &&FaultRecord, at| other.began < at && other.ended.is_none_or(|end| end > at);
+        let was_down = outages.clone().any(|other| covers(&other, fault.began));
+        let how = match fault.kind {
+            FaultKind::Upgrade(_) if was_down => "was upgraded while it was down",
+            FaultKind::Crash(_) | FaultKind::PowerLoss(_) | FaultKind::Stop(_) if was_down => {
+                "was still down"
+            }
+            _ => how,
+        };
+        // A node restarts only when the last of its overlapping outages ends.
+        let mut restarted = fault.ended;
+        while let Some(at) = restarted
+            && let Some(longer) = outages.clone().find(|other| covers(other, at))
+        {
+            restarted = longer.ended;
+        }
         format!(
             "at {} {} {how}; {}",
             time(fault.began),
             self.node(node),
-            back(fault, messages)
+            back(restarted, messages)
         )
     }
 
@@ -243,8 +262,8 @@ fn got_old_disk(fault: &FaultRecord) -> String {
 }
 
 /// When a node that was down came back, and what it missed.
-fn back(fault: &FaultRecord, messages: u64) -> String {
-    let back = match fault.ended {
+fn back(restarted: Option<TimeNs>, messages: u64) -> String {
+    let back = match restarted {
         Some(ended) => format!("it restarted at {}", time(ended)),
         None => "it stayed down until the run ended".to_owned(),
     };

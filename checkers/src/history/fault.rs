@@ -95,6 +95,21 @@ pub enum Party {
     Node(u32),
 }
 
+impl FaultKind {
+    /// The node that it ends, and that restarts afterwards.
+    pub(crate) const fn takes_down(&self) -> Option<u32> {
+        match *self {
+            Self::Crash(node)
+            | Self::PowerLoss(node)
+            | Self::DiskLoss(node)
+            | Self::OldDisk(node)
+            | Self::Stop(node)
+            | Self::Upgrade(node) => Some(node),
+            _ => None,
+        }
+    }
+}
+
 impl FaultRecord {
     /// True when the fault changed the course of the run, or may have: for a node that was ended,
     /// it may be unknown what it lost.
@@ -104,15 +119,7 @@ impl FaultRecord {
 
     /// True when the fault ended a node that lost something, or may have lost something.
     pub(crate) fn may_have_forgotten(&self) -> bool {
-        let ends = matches!(
-            self.kind,
-            FaultKind::Crash(_)
-                | FaultKind::PowerLoss(_)
-                | FaultKind::DiskLoss(_)
-                | FaultKind::OldDisk(_)
-                | FaultKind::Stop(_)
-                | FaultKind::Upgrade(_)
-        );
+        let ends = self.kind.takes_down().is_some();
         self.unsynced.map_or(ends, |records| records > 0)
     }
 }

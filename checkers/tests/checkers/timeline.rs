@@ -69,6 +69,20 @@ fn faults_stand_between_the_operations() {
 }
 
 #[test]
+fn a_node_restarts_when_the_last_of_its_outages_ends() {
+    let faults = [("stop", 20, 50), ("upgrade", 30, 31), ("crash", 40, 60)].map(|(kind, began, ended)| {
+        format!(r#""kind":"{kind}","node":"n1","began_ns":{began}000000,"ended_ns":{ended}000000,"affected":0"#)
+    });
+    let lines = timeline_lines(&lost(&faults.each_ref().map(String::as_str)));
+    let expected = [
+        "2a. at 20 ms n1 shut down cleanly; it restarted at 60 ms",
+        "2b. at 30 ms n1 was upgraded while it was down; it restarted at 60 ms",
+        "2c. at 40 ms n1 was still down; it restarted at 60 ms",
+    ];
+    assert_eq!(lines[2..5], expected);
+}
+
+#[test]
 fn each_kind_of_fault_has_its_words() {
     let mut several = String::new();
     for ns in [20, 21, 22, 23] {
