@@ -82,6 +82,9 @@ pub struct StateEvent {
     pub state: String,
 }
 
+/// How an annotation on files begins that names only the operation at which a node crashed.
+pub const CRASH_POINT: &str = "crashed just before";
+
 /// What the text of an annotation is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AnnotationKind {

@@ -87,12 +87,17 @@ pub fn last_steps(checked: &dyn AnyCheckedHistory, most: usize, width: usize) ->
     text
 }
 
-/// The last effects on files before the proof ends.
+/// The last effects on files before the proof ends. Those that changed a file take precedence over the points of crashes.
 fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let end = end_of_proof(checked);
     let effects = trace::annotations(trace, AnnotationKind::Files);
-    let effects: Vec<_> = effects.filter(|effect| effect.ns <= end).collect();
-    let (earlier, last) = effects.split_at(effects.len().saturating_sub(MAX_FILE_NOTES));
+    let mut effects: Vec<_> = effects
+        .filter(|effect| effect.ns <= end)
+        .enumerate()
+        .collect();
+    effects.sort_by_key(|(_, effect)| !effect.text.starts_with(trace::CRASH_POINT));
+    let omitted = effects.len().saturating_sub(MAX_FILE_NOTES);
+    let shown: BTreeMap<_, _> = effects.drain(omitted..).collect();
     let note = |Annotation { ns, node, text, .. }: &&Annotation| {
         shortened(
             &format!(
@@ -102,11 +107,11 @@ fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String
             MAX_NOTE_LENGTH,
         )
     };
-    let more = (!earlier.is_empty()).then(|| {
+    let more = (omitted > 0).then(|| {
         format!(
             "the timeline has {} on files",
-            count(earlier.len() as u64, "earlier effect")
+            count(omitted as u64, "more effect")
         )
     });
-    last.iter().map(note).chain(more).collect()
+    shown.values().map(note).chain(more).collect()
 }
