@@ -174,7 +174,16 @@ fn peers_do_not_hide_the_writes_that_follow_a_torn_record() {
     if have("python3") {
         let options = "--faults partition,power-loss --leave-out cas --runs 4";
         check_log("torn", "", options).expect(0, &[]);
-        check_log("torn", "keeps-torn", options).expect(1, &["Lost write", "lost power"]);
+        check_log("torn", "keeps-torn", options).expect(1, &["Lost write", "of unsynced writes"]);
+    }
+}
+
+#[test]
+fn unusual_values_have_to_survive_a_restart() {
+    if have("python3") {
+        let options = "--faults stop --leave-out cas --runs 1";
+        check_log("stored", "", options).expect(0, &[]);
+        check_log("stored", "ascii-only", options).expect(1, &["Lost write"]);
     }
 }
 

@@ -6,7 +6,8 @@ use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
         Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
-        race_for_new_keys, replace_disk, schedule_leaders, stall_commits, takeover_reads,
+        race_for_new_keys, replace_disk, schedule_leaders, stall_commits, stored_values,
+        takeover_reads,
     },
     scenario::{short::ShortScenarios, sweep::overtaken_messages},
     simulation::{
@@ -99,7 +100,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
     },
     PlanSource {
         name: "unusual values", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
-        effect: "Each value gets its own key, which shows a lost `0` or `false`. Each optional request is sent.",
+        effect: "Each value gets its own key, which shows a lost `0` or `false`. Each optional request is sent. In a second run, all nodes then restart.",
         needs: "values that `--leave-out` does not exclude",
         applies: |_| true,
         plans: unusual_values,
@@ -288,10 +289,14 @@ fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
 }
 
 fn unusual_values(input: &SourceInput<'_>) -> Vec<Plan> {
-    [directed::unusual_values, directed::membership_change]
-        .into_iter()
-        .flat_map(|plan| input.directed(plan))
-        .collect()
+    [
+        directed::unusual_values,
+        stored_values,
+        directed::membership_change,
+    ]
+    .into_iter()
+    .flat_map(|plan| input.directed(plan))
+    .collect()
 }
 
 fn isolated_reads(input: &SourceInput<'_>) -> Vec<Plan> {

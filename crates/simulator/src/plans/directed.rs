@@ -494,17 +494,19 @@ mod tests {
 
     #[test]
     fn directed_plans_can_be_saved_in_every_dialect() {
-        let mut counts = [0; 4];
+        let mut counts = [0; 5];
         for (seed, dialect) in (0..).zip(Dialect::all()) {
             let shape = Shape {
                 time: Time::Virtual,
                 recovery: Some(Nanos::from_millis(300)),
+                faults: vec![FaultName::Partition, FaultName::Stop],
                 ..Shape::of_program(dialect.clone(), 5)
             };
             let idle = idle_period(&shape, seed, Nanos::from_millis(9_000));
             let plans = [
                 idle,
                 unusual_values(&shape, seed),
+                super::super::stored_values(&shape, seed),
                 isolated_reads(&shape, seed),
                 piled_up_input(&shape, seed),
             ];

@@ -39,6 +39,7 @@ mod servers;
 mod setup;
 mod shape;
 mod shrink;
+mod stored_values;
 mod strata;
 #[cfg(feature = "fuzzing")]
 mod strategy;
@@ -75,6 +76,7 @@ pub use servers::{NetworkKind, UnknownNetwork};
 pub use setup::{Guarantee, Setup};
 pub use shape::{Conditions, Shape};
 pub use shrink::{ShrinkHints, ShrinkResult, Shrinker, StepPosition};
+pub use stored_values::stored_values;
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
