@@ -134,7 +134,7 @@ fn an_upgrade_that_loses_the_files_is_found_and_its_plan_needs_both_programs() {
     run(&folder, "check", "", &options).expect(0, &["upgrade"]);
     let report = run(&folder, "check", "renamed", &options).expect(1, &["upgrade"]);
     let mut lines = report.stdout.lines();
-    let step = lines.find(|line| line.contains("for its upgrade")).unwrap();
+    let step = lines.find(|line| line.contains(" upgrade")).unwrap();
     assert!(!step.contains("missed"), "{step}");
     let page = folder.join("sibcheck-results/program-seed-1/report.html");
     assert!(

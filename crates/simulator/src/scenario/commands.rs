@@ -357,7 +357,7 @@ fn message(line: &Line<'_>, effect: MessageEffect) -> Parsed {
     for option in words[1..].chunks(2) {
         match option {
             [word, node] if word.eq_ignore_ascii_case("from") => {
-                fault.from = Some(line.node(node)?)
+                fault.from = Some(line.node(node)?);
             }
             [word, node] if word.eq_ignore_ascii_case("to") => fault.to = Some(line.node(node)?),
             _ => {
