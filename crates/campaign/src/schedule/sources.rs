@@ -135,7 +135,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
     },
     PlanSource {
         name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 25,
-        effect: "One node, and then all nodes, restart quickly after a run without other faults.",
+        effect: "Single nodes, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
         plans: |input| input.directed(|bounds, seed| directed::restarts(bounds, seed, input.number)),

@@ -230,8 +230,9 @@ pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
-/// Two plans that end with a quick restart: of one node, and of all. The outages that the bounds allow take `turn`s, the
-/// harshest and the mildest first. With the harshest, all nodes restart after a long run.
+/// Plans that end with a quick restart: of one node, and of all. The outages that the bounds allow take `turn`s, the harshest and
+/// the mildest first. With the harshest, all nodes restart after a long run. In the first turn each node restarts in a plan of its
+/// own, since nodes may have fixed roles.
 pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
     let mut outages = Outage::allowed(shape);
     if let Some(others) = outages.get_mut(1..) {
@@ -268,14 +269,27 @@ pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
     }
     expose_losses(&mut calm, shape);
     let node = narrow(seed % u64::from(calm.nodes));
-    let mut of_one = calm.clone();
     let ending = Ending {
         outage,
         hits_all: false,
         is_cut_off: shape.has_nodes_that_write_alone(),
         after_restart: AfterRestart::SecondOutage,
     };
-    ending.after_steps(&mut of_one, shape, node, STEPS_BEFORE_RESTART);
+    let singles = match turn {
+        0 => calm.nodes.min(MAX_NODES_PER_ROUND),
+        _ => 1,
+    };
+    let of_one = |offset| {
+        let mut plan = calm.clone();
+        ending.after_steps(
+            &mut plan,
+            shape,
+            (node + offset) % calm.nodes,
+            STEPS_BEFORE_RESTART,
+        );
+        plan
+    };
+    let mut plans: Vec<Plan> = (0..singles).map(of_one).collect();
     let mut of_all = calm;
     let mut steps = STEPS_BEFORE_RESTART;
     if turn.is_multiple_of(outages.len() as u64) {
@@ -290,7 +304,8 @@ pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
         after_restart: AfterRestart::Writes,
     };
     ending.after_steps(&mut of_all, shape, node, steps);
-    vec![of_one, of_all]
+    plans.push(of_all);
+    plans
 }
 
 /// Lets all clients use one node at a time, since news from its peers would make a restarted node write again. Clients of
@@ -491,6 +506,23 @@ pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
 mod tests {
     use super::*;
     use crate::workloads::Dialect;
+
+    #[test]
+    fn each_node_gets_a_restart_of_its_own() {
+        let shape = Shape {
+            time: Time::Virtual,
+            faults: vec![FaultName::Crash],
+            ..Shape::of_program(Dialect::Dvv, 5)
+        };
+        for seed in 0..5 {
+            let plans = restarts(&shape, seed, 0);
+            for node in 0..5 {
+                let hits_only_it =
+                    |plan: &Plan| plan.faults.iter().all(|fault| fault.what.nodes() == [node]);
+                assert_eq!(plans.iter().filter(|plan| hits_only_it(plan)).count(), 1);
+            }
+        }
+    }
 
     #[test]
     fn directed_plans_can_be_saved_in_every_dialect() {
