@@ -425,6 +425,10 @@ fn tombstones_are_returned_where_the_file_says_so() {
     fs::write(place.0.join("hidden.toml"), hidden).unwrap();
     let output = place.check(&bin, &["--dialect", "hidden.toml", "--runs", "8"]);
     output.expect(0, &["linearizability of keys with deletes"]);
+    // With this seed most runs have deletes.
+    let check = ["check", "--bin", &bin, "--dialect", "hidden.toml"];
+    let output = place.sibcheck(&[&check[..], &["--runs", "8", "--seed", "20"]].concat());
+    output.expect(0, &["6 of 8 runs inconclusive"]);
 }
 
 #[test]
