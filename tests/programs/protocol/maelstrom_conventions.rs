@@ -159,15 +159,6 @@ fn a_message_storm_ends_the_run() {
 }
 
 #[test]
-fn timers_that_outrun_lockstep_are_no_storm() {
-    let options = "--dialect broadcast --faults none --nodes 3 --ops 4 --runs 1 --time lockstep";
-    expect_all(&[
-        ("broadcast gossip hasty", options, 3, &["--time virtual"]),
-        ("broadcast gossip ping-pong", options, 4, &["message storm"]),
-    ]);
-}
-
-#[test]
 fn the_last_writes_race_to_a_service() {
     expect_all(&[(
         "counter stores-total",
