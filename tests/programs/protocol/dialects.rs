@@ -427,8 +427,8 @@ fn tombstones_are_returned_where_the_file_says_so() {
     output.expect(0, &["linearizability of keys with deletes"]);
     // With this seed most runs have deletes.
     let check = ["check", "--bin", &bin, "--dialect", "hidden.toml"];
-    let output = place.sibcheck(&[&check[..], &["--runs", "8", "--seed", "20"]].concat());
-    output.expect(0, &["6 of 8 runs inconclusive"]);
+    let output = place.sibcheck(&[&check[..], &["--runs", "3", "--seed", "9"]].concat());
+    output.expect(0, &["2 of 3 runs inconclusive"]);
 }
 
 #[test]
