@@ -493,7 +493,7 @@ pub enum Reason {
         /// The number of events after which it was stopped.
         events: u64,
     },
-    /// The run was ended because the machine could not keep up with the nodes. The caller has to add this
+    /// The run was ended because other programs kept the nodes from running. The caller has to add this
     /// reason, too.
     BusyMachine,
     /// The machine could not inject a fault of the run, or lost a part of its evidence. The caller has to add this

@@ -68,8 +68,8 @@ impl Unknown {
                 "the run was ended after {events} simulated events: it exceeded the budget for its operations. Either the nodes send ever more or ever larger messages, or the plan's times are too long or its anti-entropy is too frequent"
             ),
             Reason::BusyMachine => {
-                "this machine was busy: other programs kept the nodes from running, or timers in lockstep sent messages faster \
-                 than it delivered them; run fewer programs during the check, or pass --time virtual"
+                "this machine was busy: other programs kept the nodes from running for most of the time, so it \
+                 is not known what they would have answered; run fewer programs during the check"
                     .to_owned()
             }
             Reason::Shortfall { ref what } => what.clone(),

@@ -99,7 +99,7 @@ pub enum FailureKind {
     Restless,
     /// This process was interrupted, which is not the node's error.
     Interrupted,
-    /// It was starved of CPU time by other programs on this machine, or the driver fell behind its timers.
+    /// It was starved of CPU time by other programs on this machine.
     BusyMachine,
 }
 

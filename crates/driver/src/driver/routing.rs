@@ -139,25 +139,12 @@ impl<W: Workload> External<'_, W> {
         types.max_by_key(|(_, count)| *count)
     }
 
-    /// The number of messages between nodes so far.
-    pub(super) fn messages_sent(&self) -> u64 {
-        self.sent.values().sum()
-    }
-
-    /// Ends the run because of a message storm, or of timers that are too fast for this machine.
+    /// Ends the run because of a message storm.
     pub(super) fn fail_storm(&mut self, node: u32) {
-        if self.failure.is_some() {
-            return;
-        }
-        if self.do_timers_outrun_delivery() {
-            let what =
-                "its timers send messages faster than this machine delivers them in lockstep";
-            return self.fail(FailureKind::BusyMachine, node, what, "pass --time virtual");
-        }
         let what = format!(
             "message storm: the clients have stopped, but messages between the nodes keep causing more, \
              {} so far, mostly of type {}",
-            self.messages_sent(),
+            self.sent.values().sum::<u64>(),
             Outside(self.most_frequent_type().map_or("", |(kind, _)| kind))
         );
         let remedy = "forward a value only the first time that it is received, and do not reply to a response";

@@ -15,7 +15,7 @@
 use sibcheck_simulator::simulation::Nanos;
 
 /// From this hop on a message counts as relayed. An exchange of digest, values and acknowledgements stays below.
-pub(super) const RELAYED_FROM: u32 = 4;
+const RELAYED_FROM: u32 = 4;
 
 /// The number of relayed messages that any run allows.
 const BASE_RELAYED: u64 = 1_500;

@@ -11,7 +11,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, Packet, Transport, member, quiescence::Quiescence, storm::RELAYED_FROM};
+use super::{External, Packet, Transport, member, quiescence::Quiescence};
 
 /// The maximum number of gossip rounds for nodes to converge.
 const MAX_ROUNDS: u32 = 20;
@@ -19,9 +19,6 @@ const MAX_ROUNDS: u32 = 20;
 /// How long a round of simultaneous gossip takes. A round is over when all nodes have been silent for this
 /// long, or have been sending messages for twice as long.
 const ROUND: Duration = Duration::from_millis(200);
-
-/// How long the rate of the timers' messages is measured.
-const LISTENING_TIME: Duration = Duration::from_millis(500);
 
 /// After this many consecutive unanswered requests, a node's response timeout drops to a tenth.
 const MAX_UNANSWERED: u32 = 10;
@@ -71,23 +68,6 @@ impl<W: Workload> External<'_, W> {
             let awaited: Vec<&Process> = member::processes(&self.members).collect();
             await_any(&awaited, left);
         }
-    }
-
-    /// Whether the nodes' timers account for most of a run's messages. In lockstep they fire in real time, so a driver that
-    /// falls behind them never catches up. This listens without delivering, and ends the run.
-    pub(super) fn do_timers_outrun_delivery(&mut self) -> bool {
-        if !self.time.is_lockstep() {
-            return false;
-        }
-        self.collect(&mut Vec::new());
-        let (sent_before, since) = (self.messages_sent(), now());
-        while now() - since < LISTENING_TIME && self.failure.is_none() {
-            self.wait_for_any_output(Nanos(nanos(ROUND)));
-        }
-        // Each of these messages would have begun a short exchange.
-        let caused = (self.messages_sent() - sent_before) * u64::from(RELAYED_FROM);
-        u128::from(caused) * (since - self.began).as_millis()
-            > u128::from(sent_before) * (now() - since).as_millis()
     }
 
     /// Whether stable latencies would be wrong: the run is in lockstep, and a node may have timers on the machine's clock.
