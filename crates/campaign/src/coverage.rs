@@ -110,9 +110,9 @@ impl Coverage<'_> {
         if shape.conditions.big_values.is_some() && big.ok == 0 && big.failed > 0 {
             gaps.push(Gap::BigValues);
         }
-        // The plans decide how many runs have deletes, so these say nothing about the store.
-        let inconclusive = tally.runs(Outcome::Unknown) - tally.with_hidden_deletes;
-        if tally.outcome() == Outcome::Valid && inconclusive > tally.runs(Outcome::Valid) {
+        if tally.outcome() == Outcome::Valid
+            && tally.runs(Outcome::Unknown) > tally.runs(Outcome::Valid)
+        {
             gaps.push(Gap::MostRuns(tally.unknown.clone()));
         }
         gaps

@@ -5,10 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Outcome,
-    checked_history::OperationSummary,
-    history::Status,
-    verdict::{ExerciseCounts, Reason, Unknown},
+    Outcome, checked_history::OperationSummary, history::Status, verdict::ExerciseCounts,
 };
 use sibcheck_simulator::{
     facts::Fact,
@@ -48,9 +45,6 @@ pub struct Tally {
     pub exercised: ExerciseCounts,
     /// Inconclusive runs by reason.
     pub unknown: BTreeMap<String, u64>,
-    /// Those of them that have checked all but the linearizability of deletes that reads leave out.
-    #[serde(default)]
-    pub with_hidden_deletes: u64,
     /// What this machine could not do in any run, even in one that is not counted otherwise.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub shortfalls: BTreeSet<Shortfall>,
@@ -165,10 +159,11 @@ impl Tally {
             }
         }
         if outcome == Outcome::Unknown {
-            let all = &history.verdict().unknown;
-            let is_hidden = |unknown: &Unknown| unknown.reason == Reason::HiddenTombstones;
-            self.with_hidden_deletes += u64::from(!all.is_empty() && all.iter().all(is_hidden));
-            let reasons = all.iter().map(|unknown| history.why_briefly(unknown));
+            let reasons = history
+                .verdict()
+                .unknown
+                .iter()
+                .map(|unknown| history.why_briefly(unknown));
             for reason in reasons.collect::<BTreeSet<_>>() {
                 *self.unknown.entry(reason).or_default() += 1;
             }
@@ -263,7 +258,6 @@ impl Tally {
         add_counts(&mut self.delays, &other.delays);
         add_counts(&mut self.latencies, &other.latencies);
         add_counts(&mut self.unknown, &other.unknown);
-        self.with_hidden_deletes += other.with_hidden_deletes;
         self.shortfalls.extend(other.shortfalls.iter().cloned());
     }
 }

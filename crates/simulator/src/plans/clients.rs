@@ -95,6 +95,12 @@ impl ClientStyle {
     }
 }
 
+/// Whether the run with this seed has only acts that leave its claim decidable. Two of three runs do, since a check in which most
+/// are inconclusive has no verdict.
+const fn must_be_decidable(seed: u64) -> bool {
+    !seed.is_multiple_of(3)
+}
+
 /// The behaviour of a group of clients.
 pub(super) struct Group<W: Workload> {
     pub(super) style: ClientStyle,
@@ -126,7 +132,10 @@ impl<W: Workload> Group<W> {
             style.passing_on_percent = 0;
         }
         if let Some(schema) = schema {
-            generator.restrict_to(schema, shape.claim);
+            generator.restrict_to(schema);
+            if choices.seed().is_some_and(must_be_decidable) {
+                generator.keep_decidable(schema, shape.claim);
+            }
         }
         match (shape.recovery, shape.period) {
             (Some(recovery), _) => style.stretch_over_leaders(recovery),

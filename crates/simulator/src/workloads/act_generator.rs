@@ -16,8 +16,11 @@ pub trait ActGenerator<W: Workload> {
     /// Applies a client profile.
     fn apply_profile(&mut self, profile: ClientProfile);
 
-    /// Excludes acts that a program's dialect does not support, or that make its claim undecidable.
-    fn restrict_to(&mut self, schema: &W::Schema, claim: Claim);
+    /// Excludes acts that a program's dialect does not support.
+    fn restrict_to(&mut self, schema: &W::Schema);
+
+    /// Excludes acts that may leave a program's claim undecided.
+    fn keep_decidable(&mut self, _schema: &W::Schema, _claim: Claim) {}
 
     /// Replaces the drawn mix by the one under which costs are compared: half of the requests are reads.
     fn balance(&mut self) {}

@@ -283,7 +283,7 @@ impl ActGenerator<Collections> for Mix {
 
     fn apply_profile(&mut self, _profile: ClientProfile) {}
 
-    fn restrict_to(&mut self, schema: &Schema, _claim: Claim) {
+    fn restrict_to(&mut self, schema: &Schema) {
         let spec = spec(schema.model);
         let factors = self.factors.iter().copied().cycle();
         let requests = schema.requests().zip(factors);

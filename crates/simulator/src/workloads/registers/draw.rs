@@ -65,7 +65,7 @@ impl ActGenerator<Registers> for Mix {
         }
     }
 
-    fn restrict_to(&mut self, schema: &Schema, _claim: Claim) {
+    fn restrict_to(&mut self, schema: &Schema) {
         if schema.delete.is_none() {
             self.delete = 0;
         }

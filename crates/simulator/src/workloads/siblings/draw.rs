@@ -121,14 +121,17 @@ impl ActGenerator<Siblings> for Mix {
         }
     }
 
-    fn restrict_to(&mut self, schema: &Schema, claim: Claim) {
+    fn keep_decidable(&mut self, schema: &Schema, claim: Claim) {
+        if !can_delete(schema, claim) {
+            self.delete = 0;
+        }
+    }
+
+    fn restrict_to(&mut self, schema: &Schema) {
         // Equal values for programs are drawn with the whole plan.
         self.equal_values_percent = 0;
         if schema.delete.is_none() {
             self.delete = 0;
-        } else if schema.tombstones().may_be_left_out() && claim == Claim::Linearizable {
-            // Whether keys with deletes are linearizable often cannot be decided then, so deletes are rarer.
-            self.delete = self.delete.saturating_sub(1);
         }
         match schema.contexts() {
             Contexts::Absent => {
