@@ -496,7 +496,7 @@ pub enum Reason {
     /// The run was ended because other programs kept the nodes from running. The caller has to add this
     /// reason, too.
     BusyMachine,
-    /// The machine could not inject a fault of the run, or lost a part of its evidence. The caller has to add this
+    /// The machine could not finish the run or inject one of its faults, or lost evidence. The caller has to add this
     /// reason, too.
     Shortfall {
         /// What happened, and the remedy.

@@ -115,7 +115,7 @@ impl Reason {
             Self::Appends => "a key has appends".to_owned(),
             Self::CutShort { .. } => "the run exceeded its event budget".to_owned(),
             Self::BusyMachine => "this machine was busy".to_owned(),
-            Self::Shortfall { .. } => "a fault was not injected, or evidence was lost".to_owned(),
+            Self::Shortfall { .. } => "this machine fell short of what the run needed".to_owned(),
             Self::UndeclaredLevel => "an undeclared isolation level is violated".to_owned(),
             Self::UnorderedIds => "the ids have no order".to_owned(),
             Self::Assumption(_) => "the verdict depends on an assumption".to_owned(),

@@ -159,6 +159,20 @@ fn a_message_storm_ends_the_run() {
 }
 
 #[test]
+fn in_lockstep_only_nodes_without_timers_are_accused_of_a_storm() {
+    let options = "--dialect broadcast --faults none --nodes 3 --runs 1 --ops 100 --time lockstep";
+    expect_all(&[
+        ("broadcast forwards-again", options, 4, &["message storm: "]),
+        (
+            "broadcast forwards-again from-timers",
+            options,
+            3,
+            &["faster than lockstep"],
+        ),
+    ]);
+}
+
+#[test]
 fn the_last_writes_race_to_a_service() {
     expect_all(&[(
         "counter stores-total",

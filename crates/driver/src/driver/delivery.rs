@@ -1,5 +1,7 @@
 //! Hands a message that has arrived to its node, or to the service that it is for.
 
+use std::time::Duration;
+
 use sibcheck_simulator::{nodes::Output, simulation::Address, workloads::Workload};
 
 use super::{External, Packet, Wire};
@@ -19,8 +21,16 @@ impl<W: Workload> External<'_, W> {
         }
         let line = match message.wire {
             Wire::Line(line) => {
+                if self.time.is_lockstep()
+                    && self.storm.clients_stopped().is_some()
+                    && self.members[node as usize].is_ready()
+                {
+                    // What the node has written since it was last idle is no reaction to this message.
+                    self.storm.on_timer(node);
+                    self.wait_for_output(node, Duration::ZERO, out);
+                }
                 if !self.time.is_real() && self.storm.on_delivery(node, message.hop) {
-                    return self.fail_storm(node);
+                    return self.end_storm(node);
                 }
                 line
             }

@@ -10,6 +10,7 @@ use sibcheck_simulator::{
         Capabilities, FaultEvent, FaultRequest, Grace, NextEvent, NodeFault, NodeStatistics, Nodes,
         Output, PeerNetwork, Processes, Progress, TraceFormat, Usage,
     },
+    runner::Shortfall,
     simulation::{Address, Death, Nanos, Packets, Transition},
     workloads::{ClientRequest, Codec as _, Schema as _, Workload},
 };
@@ -176,7 +177,9 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
     }
 
     fn has_failed(&self) -> bool {
-        self.failure.is_some() || self.recorder.has_violation()
+        self.failure.is_some()
+            || self.recorder.has_violation()
+            || self.shortfalls.contains(&Shortfall::Backlog)
     }
 
     fn unanswered_request(&self) -> Option<String> {

@@ -9,6 +9,7 @@ use sibcheck_process::StdoutLine;
 use sibcheck_simulator::{
     nodes::Output,
     protocol::ErrorCode,
+    runner::Shortfall,
     simulation::Address,
     workloads::{Schema as _, Workload},
 };
@@ -139,8 +140,12 @@ impl<W: Workload> External<'_, W> {
         types.max_by_key(|(_, count)| *count)
     }
 
-    /// Ends the run because of a message storm.
-    pub(super) fn fail_storm(&mut self, node: u32) {
+    /// Ends the run because of a message storm, or of timers in lockstep that cannot be told from one.
+    pub(super) fn end_storm(&mut self, node: u32) {
+        if self.time.is_lockstep() && self.storm.have_timers_gone_on() {
+            self.shortfalls.insert(Shortfall::Backlog);
+            return;
+        }
         let what = format!(
             "message storm: the clients have stopped, but messages between the nodes keep causing more, \
              {} so far, mostly of type {}",

@@ -11,6 +11,9 @@
 //! Heavy traffic alone proves nothing, since a wasteful program may still be right. So when a limit is exceeded the
 //! clients stop, and only traffic that exceeds it again is a storm. The exchanges that their requests have begun may
 //! still finish.
+//!
+//! In lockstep, timers follow the machine's clock and may send faster than their messages are delivered, which looks the same. So
+//! there a storm also needs nodes that have sent nothing on their own since the clients stopped.
 
 use sibcheck_simulator::simulation::Nanos;
 
@@ -36,6 +39,8 @@ pub(super) struct StormDetector {
     requests: u64,
     /// The number of messages that timers have sent.
     from_timers: u64,
+    /// Whether some of them came after the clients had stopped.
+    have_timers_gone_on: bool,
     /// The number of messages that nodes have sent while they handled requests.
     from_requests: u64,
     /// The number of messages that have passed as part of their exchanges, since the clients stopped.
@@ -86,6 +91,7 @@ impl StormDetector {
     pub(super) fn on_send(&mut self, node: u32) -> u32 {
         let cause = self.current_hop[node as usize];
         self.from_timers += u64::from(cause.is_none());
+        self.have_timers_gone_on |= cause.is_none() && self.clients_stopped.is_some();
         self.from_requests += u64::from(cause == Some(0));
         cause.unwrap_or(0).saturating_add(1)
     }
@@ -111,6 +117,11 @@ impl StormDetector {
         }
         (self.window_start, self.in_window, self.relayed) = (self.now, 0, 0);
         self.clients_stopped.replace(self.now).is_some()
+    }
+
+    /// Whether a timer has sent a message since the clients stopped.
+    pub(super) const fn have_timers_gone_on(&self) -> bool {
+        self.have_timers_gone_on
     }
 
     /// The time after which clients must make no more requests, if traffic was that heavy.
@@ -142,6 +153,19 @@ mod tests {
     fn what_requests_have_sent_before_the_clients_stop_is_no_storm() {
         assert!(!is_storm(StormDetector::on_request));
         assert!(is_storm(StormDetector::on_timer));
+    }
+
+    #[test]
+    fn timers_have_gone_on_only_if_they_send_after_the_clients_stop() {
+        let mut detector = StormDetector::new(2);
+        let hop = detector.on_send(0);
+        detector.stop_clients();
+        detector.on_delivery(1, Some(hop));
+        detector.on_send(1);
+        detector.on_timer(1);
+        assert!(!detector.have_timers_gone_on());
+        detector.on_send(1);
+        assert!(detector.have_timers_gone_on());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What this machine could not do for a run: inject a fault of its plan, or keep all of its evidence.
+//! What this machine could not do for a run: inject a fault of its plan, deliver its messages, or keep all of its evidence.
 //!
 //! A run with a shortfall may still show a violation, but it is never valid.
 
@@ -13,7 +13,7 @@ use crate::simulation::FaultName;
 const NEEDS_VIRTUAL_TIME: &str =
     "needs virtual time, which was not used; pass --time virtual, on a machine that allows ptrace";
 
-/// A fault that was not injected, or evidence that was lost. It is printed with its remedy.
+/// A fault that was not injected, a run that was not finished, or evidence that was lost. It is printed with its remedy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Shortfall {
@@ -23,6 +23,8 @@ pub enum Shortfall {
     CrashPoint,
     /// The same for the preemption of threads.
     Preemption,
+    /// In lockstep, timers sent messages faster than they were delivered, so the run was ended.
+    Backlog,
     /// The plan has upgrades, but no old program was given.
     NoOldProgram,
     /// A power loss dropped nothing, since the synced data of its node was not known, for this reason.
@@ -55,7 +57,7 @@ impl Shortfall {
             Self::CrashPoint => Some(FaultName::Crash),
             Self::UnknownDurableState(_) => Some(FaultName::PowerLoss),
             Self::NoOldProgram => Some(FaultName::Upgrade),
-            Self::Preemption | Self::Log(_) => None,
+            Self::Preemption | Self::Backlog | Self::Log(_) => None,
         }
     }
 
@@ -71,6 +73,10 @@ impl fmt::Display for Shortfall {
             Self::Fault(fault) => write!(f, "the fault {} {NEEDS_VIRTUAL_TIME}", fault.name()),
             Self::CrashPoint => write!(f, "a crash at a file operation {NEEDS_VIRTUAL_TIME}"),
             Self::Preemption => write!(f, "the preemption of threads {NEEDS_VIRTUAL_TIME}"),
+            Self::Backlog => f.write_str(
+                "the nodes sent messages faster than lockstep could deliver them, because of frequent timers or of a message storm; \
+                 pass --time virtual, or lengthen the timers",
+            ),
             Self::NoOldProgram => {
                 f.write_str("an upgrade needs the old program; give --upgrade-from COMMAND")
             }
