@@ -82,9 +82,6 @@ pub struct StateEvent {
     pub state: String,
 }
 
-/// How an annotation on files begins that names only the operation at which a node crashed.
-pub const CRASH_POINT: &str = "crashed just before";
-
 /// What the text of an annotation is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AnnotationKind {
@@ -94,6 +91,8 @@ pub enum AnnotationKind {
     Startup,
     /// What a fault did to the node's files, as a phrase that follows its name.
     Files,
+    /// The file operation at which the node crashed, as such a phrase.
+    CrashPoint,
     /// An IP packet that the node sent, in Base64.
     Packet,
     /// A sentence on what a limit of size has left out.

@@ -90,12 +90,22 @@ pub fn last_steps(checked: &dyn AnyCheckedHistory, most: usize, width: usize) ->
 /// The last effects on files before the proof ends. Those that changed a file take precedence over the points of crashes.
 fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let end = end_of_proof(checked);
-    let effects = trace::annotations(trace, AnnotationKind::Files);
+    let effects = trace.iter().filter_map(|event| match event {
+        TraceEvent::Annotation(effect)
+            if matches!(
+                effect.kind,
+                AnnotationKind::Files | AnnotationKind::CrashPoint
+            ) =>
+        {
+            Some(effect)
+        }
+        _ => None,
+    });
     let mut effects: Vec<_> = effects
         .filter(|effect| effect.ns <= end)
         .enumerate()
         .collect();
-    effects.sort_by_key(|(_, effect)| !effect.text.starts_with(trace::CRASH_POINT));
+    effects.sort_by_key(|(_, effect)| effect.kind == AnnotationKind::Files);
     let omitted = effects.len().saturating_sub(MAX_FILE_NOTES);
     let shown: BTreeMap<_, _> = effects.drain(omitted..).collect();
     let note = |Annotation { ns, node, text, .. }: &&Annotation| {

@@ -72,7 +72,7 @@ fn annotation_row(
 ) -> Option<TimelineRow> {
     let (event, (category, text)) = match kind {
         AnnotationKind::Log => ("log", (Category::Log, text)),
-        AnnotationKind::Files => ("files", (Category::Fault, text)),
+        AnnotationKind::Files | AnnotationKind::CrashPoint => ("files", (Category::Fault, text)),
         AnnotationKind::Limit => ("limit", (Category::Fault, text)),
         AnnotationKind::Startup => (
             "startup",

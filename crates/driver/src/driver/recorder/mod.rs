@@ -16,7 +16,7 @@ use sibcheck_simulator::{
     plans::LogPattern,
     runner::Shortfall,
     simulation::Nanos,
-    trace::{Annotation, AnnotationKind, CRASH_POINT, TraceEvent},
+    trace::{Annotation, AnnotationKind, TraceEvent},
     workloads::Workload,
 };
 
@@ -277,7 +277,8 @@ impl<W: Workload> External<'_, W> {
     pub(super) fn record_death(&mut self, node: u32, process: &Process) {
         self.record_log(node);
         if let Some(call) = process.crashed_call() {
-            self.record_fault(node, format!("{CRASH_POINT} {call}"));
+            let phrase = format!("crashed just before {call}");
+            self.record(node, SideEvent::Text(AnnotationKind::CrashPoint, phrase));
         }
         let files = process.reverted_files();
         if !files.is_empty() {
