@@ -6,8 +6,8 @@ use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
         Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
-        race_for_new_keys, replace_disk, schedule_leaders, stall_commits, stored_values,
-        takeover_reads,
+        race_for_new_keys, replace_disk, schedule_leaders, stall_commits, takeover_reads,
+        values_across_restart,
     },
     scenario::{short::ShortScenarios, sweep::overtaken_messages},
     simulation::{
@@ -291,7 +291,7 @@ fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
 fn unusual_values(input: &SourceInput<'_>) -> Vec<Plan> {
     [
         directed::unusual_values,
-        stored_values,
+        values_across_restart,
         directed::membership_change,
     ]
     .into_iter()

@@ -300,7 +300,7 @@ impl CrashSites {
         let ending = Ending {
             outage: outages[turn],
             hits_all,
-            is_cut_off: outages[turn] == Outage::Torn && shape.has_nodes_that_write_alone(),
+            is_cut_off: outages[turn] == Outage::Torn && shape.may_cut_off_writer(),
             after_restart: if hits_all {
                 AfterRestart::Reads
             } else {

@@ -272,7 +272,7 @@ pub fn restarts(shape: &Shape, seed: u64, turn: u64) -> Vec<Plan> {
     let ending = Ending {
         outage,
         hits_all: false,
-        is_cut_off: shape.has_nodes_that_write_alone(),
+        is_cut_off: shape.may_cut_off_writer(),
         after_restart: AfterRestart::SecondOutage,
     };
     let singles = match turn {
@@ -335,13 +335,14 @@ pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
         // Of these, only echoes carry such values.
         WorkloadName::Collections => |value| collections::Act::of(Call::Echo, value).into(),
     };
-    let kinds = shape.left_out.others_of(Table::Values).into_iter();
-    // To a register they are equal to integers.
-    let kinds = kinds.filter(|kind| {
-        *kind != DataKind::WholeFloats || shape.workload() != WorkloadName::Registers
-    });
-    let values: Vec<_> = kinds
-        .flat_map(|kind| (0..kind.shapes()).filter_map(move |at| kind.member(at)))
+    let values: Vec<_> = shape
+        .left_out
+        .other_members_of(Table::Values)
+        // To a register they are equal to integers.
+        .filter(|(kind, _)| {
+            *kind != DataKind::WholeFloats || shape.workload() != WorkloadName::Registers
+        })
+        .map(|(_, value)| value)
         .filter(|value| shape.left_out.permits(value))
         .collect();
     if !is_free || values.is_empty() {
@@ -538,7 +539,7 @@ mod tests {
             let plans = [
                 idle,
                 unusual_values(&shape, seed),
-                super::super::stored_values(&shape, seed),
+                super::super::values_across_restart(&shape, seed),
                 isolated_reads(&shape, seed),
                 piled_up_input(&shape, seed),
             ];

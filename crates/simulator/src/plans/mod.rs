@@ -39,7 +39,6 @@ mod servers;
 mod setup;
 mod shape;
 mod shrink;
-mod stored_values;
 mod strata;
 #[cfg(feature = "fuzzing")]
 mod strategy;
@@ -47,6 +46,7 @@ mod tables;
 mod takeover;
 mod upgrades;
 mod validation;
+mod values_across_restart;
 mod variants;
 mod virtual_servers;
 mod vocabulary;
@@ -76,12 +76,12 @@ pub use servers::{NetworkKind, UnknownNetwork};
 pub use setup::{Guarantee, Setup};
 pub use shape::{Conditions, Shape};
 pub use shrink::{ShrinkHints, ShrinkResult, Shrinker, StepPosition};
-pub use stored_values::stored_values;
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
 pub use takeover::takeover_reads;
 pub(crate) use validation::MAX_TIME_NS;
+pub use values_across_restart::values_across_restart;
 pub use vocabulary::{DataKind, DataKinds, Table, UnknownKind};
 
 use std::{fmt, str::FromStr};

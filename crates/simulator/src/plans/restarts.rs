@@ -69,7 +69,7 @@ impl Outage {
 
 impl Shape {
     /// Whether a node may be cut off from its peers, and still takes writes then.
-    pub fn has_nodes_that_write_alone(&self) -> bool {
+    pub fn may_cut_off_writer(&self) -> bool {
         self.nodes > 1
             && self.faults.contains(&FaultName::Partition)
             && !self.agrees_first

@@ -332,6 +332,14 @@ impl DataKinds {
         others
     }
 
+    /// Every member of these other kinds.
+    pub(super) fn other_members_of(self, table: Table) -> impl Iterator<Item = (DataKind, Json)> {
+        let kinds = self.others_of(table).into_iter();
+        kinds.flat_map(|kind| {
+            (0..kind.shapes()).filter_map(move |at| Some((kind, kind.member(at)?)))
+        })
+    }
+
     /// Whether a member of one of these other kinds may be sent.
     pub(super) fn permits(self, member: &Json) -> bool {
         !self.contains(DataKind::NegativeIntegers) || !is_negative(member)

@@ -16,7 +16,7 @@ use crate::{
 
 /// The plan of [`unusual_values`] on unusual keys, after which all nodes restart in the mildest way. `None` if the bounds allow no
 /// such value or no restart.
-pub fn stored_values(shape: &Shape, seed: u64) -> Option<Plan> {
+pub fn values_across_restart(shape: &Shape, seed: u64) -> Option<Plan> {
     let outage = *Outage::allowed(shape).last()?;
     let mut plan = unusual_values(shape, seed)?;
     if plan.has_keys() {
@@ -48,14 +48,13 @@ pub fn stored_values(shape: &Shape, seed: u64) -> Option<Plan> {
 
 /// Replaces the first keys of a plan by the unusual ones that the bounds allow.
 fn use_unusual_keys(plan: &mut Plan, shape: &Shape) {
-    let kinds = shape.left_out.others_of(Table::Keys).into_iter();
-    let members = kinds.flat_map(|kind| (0..kind.shapes()).filter_map(move |at| kind.member(at)));
+    let members = shape.left_out.other_members_of(Table::Keys);
     let mut taken: BTreeSet<_> = plan
         .keys
         .iter()
         .map(|key| key.as_str().to_owned())
         .collect();
-    let unusual = members.filter_map(|member| match member {
+    let unusual = members.filter_map(|(_, member)| match member {
         Json::String(text) if taken.insert(text.clone()) => Some(text),
         _ => None,
     });
