@@ -32,12 +32,11 @@ pub(crate) fn beside_versions(
     clocks: &ClockTable<'_>,
     violations: &[Violation],
 ) -> bool {
-    let place = |op: OpId| view.writes.iter().position(|write| write.id == op);
     let returned = |op: OpId| view.reads.iter().find(|read| read.id == op);
     let follows = |violation: &Violation| match violation.finding {
         SiblingFinding::SiblingDropped { read, write, .. }
         | SiblingFinding::UpdateLost { read, write, .. } => {
-            let Some(lost) = place(write) else {
+            let Some(lost) = place(view, write) else {
                 return true;
             };
             let Some(read) = returned(read) else {
@@ -53,10 +52,12 @@ pub(crate) fn beside_versions(
                 || version
                     .is_some_and(|lost| returned_versions.any(|version| covers(version, lost)))
         }
-        SiblingFinding::Dominated { superseded, by, .. } => match (place(superseded), place(by)) {
-            (Some(lower), Some(upper)) => clocks.below(lower, upper) != Some(true),
-            _ => true,
-        },
+        SiblingFinding::Dominated { superseded, by, .. } => {
+            match (place(view, superseded), place(view, by)) {
+                (Some(lower), Some(upper)) => clocks.below(lower, upper) != Some(true),
+                _ => true,
+            }
+        }
         // The other findings are no losses and say nothing about the cause of one.
         _ => true,
     };
@@ -80,11 +81,10 @@ fn covers(upper: &Version, lower: &Version) -> bool {
 /// The dropped siblings among these violations of a key that one of its lost writes supersedes. O(writes) for each pair of
 /// violations.
 pub(crate) fn superseded_drops(view: &KeyView<'_>, violations: &[Violation]) -> Vec<OpId> {
-    let place = |op: OpId| view.writes.iter().position(|write| write.id == op);
     let lost = violations
         .iter()
         .filter_map(|violation| match violation.finding {
-            SiblingFinding::UpdateLost { write, .. } => place(write),
+            SiblingFinding::UpdateLost { write, .. } => place(view, write),
             _ => None,
         });
     let is_superseded = |dropped: usize| {
@@ -93,8 +93,13 @@ pub(crate) fn superseded_drops(view: &KeyView<'_>, violations: &[Violation]) -> 
     };
     let drops = violations.iter().filter_map(dropped_sibling);
     drops
-        .filter(|write| place(*write).is_some_and(is_superseded))
+        .filter(|write| place(view, *write).is_some_and(is_superseded))
         .collect()
+}
+
+/// The position of an operation among the writes of its key.
+fn place(view: &KeyView<'_>, op: OpId) -> Option<usize> {
+    view.writes.iter().position(|write| write.id == op)
 }
 
 /// The write that a violation reports as a dropped sibling.
