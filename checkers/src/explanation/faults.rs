@@ -87,7 +87,7 @@ impl<A: Object> Describer<'_, A> {
         let how = match fault.kind {
             FaultKind::Upgrade(_) if was_down => "was upgraded while it was down",
             FaultKind::Crash(_) | FaultKind::PowerLoss(_) | FaultKind::Stop(_) if was_down => {
-                "was still down"
+                "was down already"
             }
             _ => how,
         };

@@ -77,7 +77,7 @@ fn a_node_restarts_when_the_last_of_its_outages_ends() {
     let expected = [
         "2a. at 20 ms n1 shut down cleanly; it restarted at 60 ms",
         "2b. at 30 ms n1 was upgraded while it was down; it restarted at 60 ms",
-        "2c. at 40 ms n1 was still down; it restarted at 60 ms",
+        "2c. at 40 ms n1 was down already; it restarted at 60 ms",
     ];
     assert_eq!(lines[2..5], expected);
 }
