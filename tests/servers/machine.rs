@@ -371,7 +371,8 @@ fn a_death_at_a_restart_is_not_blamed_on_the_date() {
     };
     let node = bin("Command mkdir once");
     let check = "sibcheck check --seed 1 --dialect echo --nodes 1 --faults crash --ops 20";
-    let output = run_script(&folder, &format!("{check} {node}"))
+    // Only the smallest plan has no operation, and the default time for shrinking may end before it.
+    let output = run_script(&folder, &format!("{check} --shrink-for 10m {node}"))
         .expect(4, &["before the first operation", "restart"]);
     assert!(!output.stdout.contains("--date"), "{}", output.stdout);
 }
