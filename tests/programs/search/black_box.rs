@@ -107,7 +107,7 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     for_each_parallel(
         &[("dotted", false), ("dynamo", true)],
         |(store, expected)| {
-            let output = fuzz(store, &served(store), "--runs 12 --ops 30 --leave-out all");
+            let output = fuzz(store, &served(store), "--runs 16 --ops 30 --leave-out all");
             assert!(output.stderr.contains("dialect dvv-full"), "{output:?}");
             for inferred in [
                 "fault leave",
@@ -120,6 +120,15 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
             assert_eq!(output.code, Some(0), "{output:?}");
         },
     );
+}
+
+#[test]
+fn final_reads_are_answered_although_links_were_slower_than_the_timeouts_of_the_store() {
+    let bin = served("dynamo");
+    let options = "--nodes 3 --dialect dvv-full-r3-w1 --seed 1 --runs 1 --ops 20 --faults none --latency 2s --leave-out all";
+    let words = ["check", "--bin", &bin].into_iter();
+    let words: Vec<&str> = words.chain(options.split(' ')).collect();
+    run_args(&empty_folder("blind-slow-links"), &words).expect(0, &["VALID"]);
 }
 
 #[test]

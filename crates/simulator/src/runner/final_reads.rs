@@ -213,6 +213,10 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         if self.can_end_early() || is_long && self.detect_safety_violation() {
             return self.end_without_final_reads();
         }
+        if !results.are_complete() {
+            // The links may be slower than the store's own timeouts.
+            self.simulation.speed_up();
+        }
         let grace = match &self.previous_results {
             // The reads may have started a read repair, and updates may still be in flight, so read once more.
             None => Some(Grace {
