@@ -25,6 +25,7 @@ fn a_store_that_syncs_and_forgets_has_one_conditional_finding() {
     for (class, options) in [
         ("IgnoresJournal", PLAIN),
         ("IgnoresSynchronousJournal", PLAIN),
+        ("SyncsEmptyJournal", PLAIN),
         ("CannotRestart", PLAIN),
         ("SetIgnoresJournal", "--dialect g-set --nodes 1"),
     ] {

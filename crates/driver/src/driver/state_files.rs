@@ -1,6 +1,6 @@
 //! Watches whether nodes keep their state in files, during a run in which each restarts cleanly once.
 //!
-//! A file holds state if it changes after the clients have begun, and the node syncs it while it serves or reads it after the
+//! A file holds state if the node syncs it while it serves, or if it changes after the clients have begun and is read after the
 //! restart. A sync during the shutdown does not count, since loggers make one.
 
 use std::{
@@ -26,7 +26,7 @@ pub(crate) enum FileEvidence {
     Unchanged,
     /// A file has changed, as a log does.
     Changed,
-    /// Such a file was synced, or read after a restart.
+    /// A file was synced, or a changed one was read after a restart.
     Persisted,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct StateFiles {
     file_use: FileUse,
     /// The files when the clients began.
     initial: Listing,
-    /// Whether a changed file was synced before the node stopped.
+    /// Whether one of its files was synced before the node stopped.
     has_synced: bool,
     /// The inodes of the files that had changed at the latest start.
     changed: BTreeSet<u64>,
@@ -55,9 +55,10 @@ impl StateFiles {
 
     /// Notes that the node is about to shut down.
     pub(super) fn on_stop(&mut self) {
-        self.has_synced |= !self
-            .changed_files()
-            .is_disjoint(&self.file_use.synced.take());
+        let synced = self.file_use.synced.take();
+        self.has_synced |= list(&self.folder)
+            .values()
+            .any(|file| file.is_file() && synced.contains(&file.ino()));
     }
 
     /// Notes that the node is about to start, and returns where its tracer is to record the use of files.
