@@ -16,7 +16,7 @@ jobs:
     outputs:
       slices: ${{ steps.list.outputs.slices }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         run: |
@@ -36,9 +36,9 @@ jobs:
       SIBCHECK_SIZE: ${{ inputs.size }}
       SLICE: ${{ matrix.slice }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install 1.100.1 && rustup default 1.100.1
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Allow user namespaces
@@ -50,7 +50,7 @@ jobs:
       - run: .ci/long "$SLICE"
         timeout-minutes: ${{ inputs.size && 300 || 60 }}
       - if: always()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.slice }}
           path: |
