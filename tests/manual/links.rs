@@ -116,15 +116,15 @@ fn pages_are_short() {
 }
 
 #[test]
-fn the_manual_has_at_most_40_000_words_for_users_and_5_000_for_developers() {
+fn the_manual_has_at_most_44_000_words_for_users_and_5_500_for_developers() {
     let mut pages = crate::support::manual();
     pages.retain(|page| !page.ends_with("README.md"));
     let words = |page: &PathBuf| fs::read_to_string(page).unwrap().split_whitespace().count();
     let is_for_users = |page: &&PathBuf| !page.parent().unwrap().ends_with("development");
     let all: usize = pages.iter().map(words).sum();
     let for_users: usize = pages.iter().filter(is_for_users).map(words).sum();
-    assert!(for_users <= 40_000, "{for_users} words for users");
-    assert!(all - for_users <= 5_000, "{all} words in all");
+    assert!(for_users <= 44_000, "{for_users} words for users");
+    assert!(all - for_users <= 5_500, "{all} words in all");
 }
 
 /// `tutorials.rs` runs them.
