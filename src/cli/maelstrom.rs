@@ -15,7 +15,7 @@ use sibcheck_base::{
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::transactions::Level;
 use sibcheck_driver::program_under_test::Logging;
-use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
+use sibcheck_simulator::{durations, simulation::Distribution, workloads::Topology};
 
 use super::{
     Exit, Failure, check::flags, check::print_report, command_line::CommandLine,
@@ -161,8 +161,8 @@ pub(super) struct Arguments {
     verbose: bool,
 
     /// The time limit for shrinking a finding, such as 30s; 0s keeps it as it was found
-    #[arg(long, value_name = "TIME")]
-    shrink_for: Option<humantime::Duration>,
+    #[arg(long, value_name = "TIME", value_parser = durations::parse)]
+    shrink_for: Option<Duration>,
 
     #[command(flatten)]
     pub(super) format: GivenFormat,
@@ -273,7 +273,7 @@ impl Arguments {
             _ => None,
         };
         let partitions = !self.nemesis.is_empty() && nodes > 1;
-        let interval = humantime::format_duration(Duration::from_secs_f64(self.nemesis_interval));
+        let interval = durations::format(Duration::from_secs_f64(self.nemesis_interval));
         let has_latency = self.latency > 0;
         let text = |value: &dyn ToString| Some(value.to_string());
         let options = [
@@ -313,10 +313,7 @@ impl Arguments {
                 "faults",
                 text(&if partitions { "partition" } else { "none" }),
             ),
-            (
-                "fault-interval",
-                partitions.then(|| interval.to_string().replace(' ', "")),
-            ),
+            ("fault-interval", partitions.then_some(interval)),
             (
                 "limits",
                 self.availability.map(|min| format!("availability={min}")),
@@ -325,7 +322,7 @@ impl Arguments {
             ("runs", text(&self.test_count)),
             ("seed", text(&self.seed.unwrap_or_else(fresh_seed))),
             ("results", self.results.clone()),
-            ("shrink-for", self.shrink_for.map(|limit| limit.to_string())),
+            ("shrink-for", self.shrink_for.map(durations::format)),
         ];
         let given = options
             .into_iter()

@@ -4,6 +4,7 @@ use std::{
     ops::ControlFlow,
     path::{Path, PathBuf},
     sync::RwLock,
+    time::Duration,
 };
 
 use clap::Args;
@@ -13,6 +14,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_engine::{KeptCase, pool};
 use sibcheck_reports::ReportContent;
 use sibcheck_results::ReplayResult;
+use sibcheck_simulator::durations;
 use sibcheck_stores::Store;
 
 use super::{
@@ -96,8 +98,8 @@ pub(super) struct Arguments {
     shrink: bool,
 
     /// The time limit for shrinking each plan, such as 30s or 5m [default: as for check]
-    #[arg(long, value_name = "TIME", requires = "shrink")]
-    shrink_for: Option<humantime::Duration>,
+    #[arg(long, value_name = "TIME", requires = "shrink", value_parser = durations::parse)]
+    shrink_for: Option<Duration>,
 
     /// Print all violations, and the timeline of each plan: its messages, faults and log lines
     #[arg(long)]
@@ -370,7 +372,7 @@ pub(super) fn replay(arguments: &Arguments, line: &CommandLine) -> Result<Exit, 
     if arguments.shrink {
         let handler = FindingHandler {
             observer: &terminal,
-            shrink_for: arguments.shrink_for.map(Into::into),
+            shrink_for: arguments.shrink_for,
         };
         for mut case in std::mem::take(&mut cases) {
             if terminal.interrupt().is_raised() {

@@ -3,10 +3,12 @@
 use std::{
     hash::{BuildHasher, RandomState},
     path::PathBuf,
+    time::Duration,
 };
 
 use clap::Args;
 use sibcheck_campaign::{Limits, Shard};
+use sibcheck_simulator::durations;
 
 use super::shard;
 use crate::job::RESULTS_FOLDER;
@@ -27,8 +29,8 @@ pub(super) struct Budget {
 
     /// How long to check, as in 30s, 10m or 2h. Probes count, and all subjects share the time. Only shrinking and the few
     /// runs that a verdict needs may go beyond it. With --runs, the check ends at whichever limit comes first
-    #[arg(long = "for", value_name = "DURATION")]
-    pub(super) duration: Option<humantime::Duration>,
+    #[arg(long = "for", value_name = "DURATION", value_parser = durations::parse)]
+    pub(super) duration: Option<Duration>,
 
     #[arg(
         long,
@@ -48,8 +50,8 @@ pub(super) struct Budget {
 
     /// The time limit for shrinking, as in 30s; 0s turns it off [default: 10s; up to 25s for a slow program; for real
     /// servers 30s, or 60s in virtual time]
-    #[arg(long, value_name = "TIME")]
-    pub(super) shrink_for: Option<humantime::Duration>,
+    #[arg(long, value_name = "TIME", value_parser = durations::parse)]
+    pub(super) shrink_for: Option<Duration>,
 
     /// Fail if a limit is exceeded, as in messages=20,median=400ms,longest=600ms,availability=0.99. `messages` limits the
     /// messages between nodes per request. `median` and `longest` limit the time until an acknowledged value is on all

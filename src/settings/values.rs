@@ -6,7 +6,8 @@ use sibcheck_base::{files, outside::Outside, sorting::Order, time::nanos};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::PERIODS;
 use sibcheck_simulator::{
-    plans::{LocalhostPorts, LogPattern, LogRule, Time, Variables},
+    durations,
+    plans::{Date, LocalhostPorts, LogPattern, LogRule, Time, Variables},
     simulation::{FaultName, Nanos},
     workloads::Dialect,
 };
@@ -25,13 +26,15 @@ impl fmt::Display for TimeMode {
     }
 }
 
-/// The date `now`, which is the same for all of a command.
+/// The date `now` in seconds since 1970, which is the same for all of a command.
 #[expect(
     clippy::disallowed_types,
     reason = "the user asks for it, and plans record it"
 )]
-pub(crate) static NOW: LazyLock<String> =
-    LazyLock::new(|| humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string());
+static NOW: LazyLock<u64> = LazyLock::new(|| {
+    let elapsed = std::time::SystemTime::UNIX_EPOCH.elapsed();
+    elapsed.unwrap_or_default().as_secs()
+});
 
 impl fmt::Display for StartDate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -48,7 +51,11 @@ impl FromStr for StartDate {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let is_now = text == "now";
-        let date = if is_now { &NOW } else { text }.parse();
+        let date = if is_now {
+            Date::from_unix_seconds(*NOW)
+        } else {
+            text.parse()
+        };
         date.map(|date| Self { date, is_now })
             .map_err(|error| format!("{error}, or now"))
     }
@@ -140,9 +147,7 @@ pub(crate) fn patterns(rule: LogRule, items: &[String]) -> Result<Vec<LogPattern
 
 /// A time as one word.
 pub(crate) fn time<T: Copy + Into<Duration>>(time: &T) -> String {
-    humantime::format_duration((*time).into())
-        .to_string()
-        .replace(' ', "")
+    durations::format((*time).into())
 }
 
 /// Parses the time between two actions of nodes.
@@ -169,10 +174,7 @@ fn time_within(given: &str, [min, max]: [Nanos; 2], range: &str) -> Result<Nanos
 
 /// Parses a time with its unit, which Maelstrom's options leave out.
 pub(crate) fn duration(given: &str) -> Result<Duration, String> {
-    humantime::parse_duration(given).map_err(|error| match given.parse::<u64>() {
-        Ok(number) => format!("it needs a unit, as in {number}ms or {number}s"),
-        Err(_) => error.to_string(),
-    })
+    durations::parse(given).map_err(|error| error.to_string())
 }
 
 /// Parses names of faults, `all` or `none`.

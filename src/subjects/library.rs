@@ -15,6 +15,7 @@ use sibcheck_libraries::{
 };
 use sibcheck_process::{GUARD_COMMAND, Guardian};
 use sibcheck_results::exit::{Exit, Failure};
+use sibcheck_simulator::durations;
 
 use crate::{
     job::{Selector, flag},
@@ -63,12 +64,9 @@ impl SelectedLibrary {
 
     /// The flags that run it in the same way, each after a space.
     pub(crate) fn run_flags(&self) -> String {
-        let timeout = self.timeout.map(|timeout| {
-            flag(
-                "call-timeout",
-                &humantime::format_duration(timeout).to_string(),
-            )
-        });
+        let timeout = self
+            .timeout
+            .map(|timeout| flag("call-timeout", &durations::format(timeout)));
         format!("{}{}", self.selector, timeout.unwrap_or_default())
     }
 

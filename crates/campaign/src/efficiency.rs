@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use sibcheck_simulator::facts::Fact;
+use sibcheck_simulator::{durations, facts::Fact};
 
 use super::Tally;
 
@@ -116,7 +116,7 @@ impl FromStr for Limits {
         for part in text.split(',') {
             let invalid = || NoLimit(part.to_owned());
             let (name, value) = part.split_once('=').ok_or_else(invalid)?;
-            let time = || humantime::parse_duration(value).map_err(|_| invalid());
+            let time = || durations::parse(value).map_err(|_| invalid());
             match name.trim() {
                 "messages" => {
                     let max: Option<f64> = value.trim().parse().ok();
@@ -139,11 +139,7 @@ impl FromStr for Limits {
 
 impl fmt::Display for Limits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let time = |span: Duration| {
-            humantime::format_duration(span)
-                .to_string()
-                .replace(' ', "")
-        };
+        let time = durations::format;
         let parts = [
             self.messages.map(|max| format!("messages={max}")),
             self.median.map(|max| format!("median={}", time(max))),

@@ -11,6 +11,7 @@
 )]
 
 pub mod choices;
+pub mod durations;
 pub mod facts;
 pub mod nodes;
 pub mod plans;

@@ -1,8 +1,11 @@
 //! The flags of `sibcheck check`, and their translation into options.
 
+use std::time::Duration;
+
 use clap::{ArgGroup, Args, ValueHint};
 use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
+use sibcheck_simulator::durations;
 use sibcheck_stores::Store;
 
 use crate::cli::{
@@ -53,8 +56,8 @@ pub(in crate::cli) struct Arguments {
     pub(in crate::cli) budget: Budget,
 
     /// The simulated length of each run, as in 20s; with --rate it gives the number of operations
-    #[arg(long, value_name = "TIME", requires = "rate", conflicts_with = "ops")]
-    for_time: Option<humantime::Duration>,
+    #[arg(long, value_name = "TIME", requires = "rate", conflicts_with = "ops", value_parser = durations::parse)]
+    for_time: Option<Duration>,
 
     /// Show all statistics, every violation, and proofs in full
     #[arg(long)]
@@ -80,6 +83,7 @@ impl Arguments {
         if let (Some(span), Some(rate)) = (self.for_time, options.conditions.rate) {
             let operations = span.as_millis() * u128::from(rate) / 1_000;
             let Ok(operations @ 1..=MAX_OPERATIONS) = u32::try_from(operations) else {
+                let span = durations::format(span);
                 return Err(Failure::usage(format!(
                     "--for-time {span} with --rate {rate} gives {operations} operations, and a run has 1 to \
                      {MAX_OPERATIONS}: correct one of them"
@@ -104,9 +108,9 @@ impl Arguments {
             seed: budget.seed.unwrap_or_else(fresh_seed),
             runs: budget.runs.clone(),
             shard: budget.shard,
-            duration: budget.duration.map(Into::into),
+            duration: budget.duration,
             jobs: budget.jobs,
-            shrink_for: budget.shrink_for.map(Into::into),
+            shrink_for: budget.shrink_for,
             call_timeout: self.library.call_timeout,
             limits: budget.limits,
             results: (budget.results != *RESULTS_FOLDER).then(|| budget.results.clone()),

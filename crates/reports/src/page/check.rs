@@ -6,7 +6,7 @@ use crate::{
     phrases, timeline,
     unchecked_invariants::UncheckedInvariants,
 };
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_base::{
     numbers::thousands,
     outside::{self, Outside, OutsideLines},
@@ -46,7 +46,7 @@ pub(super) fn subject_section(result: &SubjectResult, outcome: Outcome, at: usiz
     }
 }
 
-fn found(result: &SubjectResult, proof: &Proof, at: usize) -> Markup {
+fn found(result: &SubjectResult, proof: &Proof, at: usize) -> Html {
     let causes_of_run = timeline::causes(&*proof.run.history, &proof.trace);
     html! {
         @if result.basis.is_conditional() { (text(&phrases::conditions_text(&result.basis))) }
@@ -77,7 +77,7 @@ fn found(result: &SubjectResult, proof: &Proof, at: usize) -> Markup {
 }
 
 /// The statistics over all runs.
-fn whole(result: &SubjectResult) -> Markup {
+fn whole(result: &SubjectResult) -> Html {
     let tally = &result.tally;
     let caveats = caveats(result);
     let efficiency = tally.efficiency();
@@ -119,7 +119,7 @@ fn whole(result: &SubjectResult) -> Markup {
 }
 
 /// The levels of faults, with what held on each and what was not exercised.
-fn level_table(levels: &[FaultLevel]) -> Markup {
+fn level_table(levels: &[FaultLevel]) -> Html {
     html! {
         table.levels {
             caption { "Each level adds a kind of fault to those above" }
@@ -142,7 +142,7 @@ fn level_table(levels: &[FaultLevel]) -> Markup {
 }
 
 /// The faults by kind: how many were planned, and how many affected something.
-fn faults(result: &SubjectResult) -> Markup {
+fn faults(result: &SubjectResult) -> Html {
     let faults = &result.tally.faults;
     html! {
         @if !faults.is_empty() {

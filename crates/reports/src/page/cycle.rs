@@ -1,6 +1,6 @@
 //! Draws a cycle of transactions: one below the other, each arrow with its dependency and key, and the last arrow back up.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_checkers::{
     AnyCheckedHistory, display,
     history::OpId,
@@ -19,7 +19,7 @@ const GAP: i32 = 40;
 const LINE: usize = 58;
 
 /// The cycle of a violation, with the reason for each edge; `None` if the violation is no cycle.
-pub(super) fn cycle(checked: &dyn AnyCheckedHistory, at: usize, name: &str) -> Option<Markup> {
+pub(super) fn cycle(checked: &dyn AnyCheckedHistory, at: usize, name: &str) -> Option<Html> {
     let violation = checked.of::<Transaction>()?.verdict.violations.get(at)?;
     let edges = violation.finding.cycle();
     edges.first()?;

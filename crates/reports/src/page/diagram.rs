@@ -1,6 +1,6 @@
 //! Draws a picture as SVG: what is in the file is all that is needed to see it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_checkers::{explanation::moment, history::Status};
 use textwrap::core::display_width;
@@ -15,7 +15,7 @@ use super::layout::{
 
 /// The picture as an element. `name` tells apart the pictures of a page, and the steps of the first one link to the
 /// rows of its table.
-pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
+pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Html {
     let layout = Layout::of(picture);
     let width = layout.width;
     let height = layout.height;
@@ -42,7 +42,7 @@ pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
 }
 
 /// The heads of arrows.
-fn markers(name: &str) -> Markup {
+fn markers(name: &str) -> Html {
     html! {
         defs {
             @for kind in ["message", "bad", "seen-by", "context", "program-order", "real-time", "cycle"] {
@@ -53,7 +53,7 @@ fn markers(name: &str) -> Markup {
     }
 }
 
-fn lane(lane: &Lane, middle: i32, height: i32, is_replica: bool) -> Markup {
+fn lane(lane: &Lane, middle: i32, height: i32, is_replica: bool) -> Html {
     let name = Outside(&lane.name).to_string();
     let class = if lane.is_node() {
         "lane node"
@@ -83,7 +83,7 @@ pub(super) fn short(text: &str, most: usize) -> String {
 }
 
 /// A fault: a band on the lane of its node, or a wall between nodes that a partition keeps apart.
-fn span(span: &Span, (top, end): (i32, Option<i32>), picture: &Picture, layout: &Layout) -> Markup {
+fn span(span: &Span, (top, end): (i32, Option<i32>), picture: &Picture, layout: &Layout) -> Html {
     let bottom = end.unwrap_or(layout.height - 8);
     let description = Outside(&span.text).to_string();
     let walls: Vec<_> = span.walls(picture.lanes.len()).collect();
@@ -101,7 +101,7 @@ fn span(span: &Span, (top, end): (i32, Option<i32>), picture: &Picture, layout: 
     }
 }
 
-fn label(label: &Label) -> Markup {
+fn label(label: &Label) -> Html {
     let kind = match label.kind {
         LabelKind::Message => "label",
         LabelKind::Fault | LabelKind::Restart => "label hit-by-fault",
@@ -168,7 +168,7 @@ fn cross(x: i32, y: i32) -> String {
 }
 
 /// The thin line from a step's number to its bar.
-fn leader(bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
+fn leader(bar: &Bar, picture: &Picture, layout: &Layout) -> Html {
     let height = bar.number.and_then(|number| layout.steps.get(&number));
     let is_on_left = |lane: usize| picture.lanes[..lane].iter().all(|lane| !lane.is_node());
     let edge = layout.lanes[bar.lane] - Layout::half_a_bar();
@@ -181,7 +181,7 @@ fn leader(bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
 }
 
 /// The line from an operation to the node that got its request, where no message shows it.
-fn request_line(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
+fn request_line(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Html {
     let has_messages = |node: &usize| {
         let mut arrows = picture.arrows.iter();
         arrows.any(|arrow| arrow.from == bar.lane && arrow.to == *node)
@@ -200,7 +200,7 @@ fn request_line(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Mar
     }
 }
 
-fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> Markup {
+fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> Html {
     let (top, bottom) = layout.bars[at];
     let middle = layout.lanes[bar.lane];
     let half = Layout::half_a_bar();
@@ -262,7 +262,7 @@ fn describe(bar: &Bar, picture: &Picture) -> String {
     OutsideLines(text).to_string()
 }
 
-fn lines(lines: &[String], class: &str, x: i32, top: i32) -> Markup {
+fn lines(lines: &[String], class: &str, x: i32, top: i32) -> Html {
     html! {
         @if !lines.is_empty() {
             text class=(class) x=(x) y=(top + 11) {
@@ -280,7 +280,7 @@ fn arrow(
     picture: &Picture,
     layout: &Layout,
     name: &str,
-) -> Markup {
+) -> Html {
     let from = layout.lanes[arrow.from];
     let to = layout.lanes[arrow.to];
     let towards = (to - from).signum();
@@ -330,12 +330,7 @@ fn arrow(
     }
 }
 
-fn relation(
-    relation: &Relation,
-    (track, height): (i32, i32),
-    layout: &Layout,
-    name: &str,
-) -> Markup {
+fn relation(relation: &Relation, (track, height): (i32, i32), layout: &Layout, name: &str) -> Html {
     let from = layout.steps.get(&relation.from).copied().unwrap_or(HEAD) + 5;
     let edge = layout.numbers - 12;
     let x = layout.numbers - 22 - track * TRACK;

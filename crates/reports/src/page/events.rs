@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_base::{numbers::count, readable::shortened, sorting::Order};
 use sibcheck_checkers::AnyCheckedHistory;
 use sibcheck_simulator::trace::TraceEvent;
@@ -24,7 +24,7 @@ pub(super) fn step_id(name: &str, step: usize) -> String {
 }
 
 /// The timeline of a run whose leading proof has this name.
-pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent], name: &str) -> Markup {
+pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent], name: &str) -> Html {
     let rows = timeline::rows(checked, trace);
     let displayed = select(&rows);
     let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).collect();

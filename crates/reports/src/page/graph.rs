@@ -2,7 +2,7 @@
 
 use sibcheck_base::sorting::Order;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::picture::{Replacement, StoredVersion, Versions};
 
@@ -18,7 +18,7 @@ const ACROSS: i32 = 108;
 const DOWN: i32 = 22;
 
 /// The versions as an element.
-pub(super) fn graph(versions: &Versions) -> Markup {
+pub(super) fn graph(versions: &Versions) -> Html {
     let places = places(versions);
     let columns = places
         .iter()
@@ -94,12 +94,7 @@ fn places(versions: &Versions) -> Vec<(i32, i32)> {
     columns.iter().map(place).collect()
 }
 
-fn edge(
-    replaced: &Replacement,
-    places: &[(i32, i32)],
-    wrong: &[usize],
-    is_labelled: bool,
-) -> Markup {
+fn edge(replaced: &Replacement, places: &[(i32, i32)], wrong: &[usize], is_labelled: bool) -> Html {
     let (from, above) = places[replaced.old];
     let (to, below) = places[replaced.by];
     let middle = |row: i32| row * (HEIGHT + DOWN) + 4 + HEIGHT / 2;

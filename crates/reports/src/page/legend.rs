@@ -1,9 +1,9 @@
 //! The legend of the diagrams.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// What the shapes of a diagram mean. Each sample has the classes of what it stands for.
-pub(super) fn legend() -> Markup {
+pub(super) fn legend() -> Html {
     let block = || html! { rect x="2" y="2" width="22" height="12" rx="3" {} };
     let entries = [
         ("bar", block(), "operation"),

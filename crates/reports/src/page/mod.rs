@@ -25,7 +25,7 @@ mod timeline;
 pub use commands::{HtmlReport, finding_pages};
 pub use library::of_script;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use sibcheck_base::outside::{Outside, OutsideLines};
 use sibcheck_campaign::{CheckedRun, ObservedRun, logs::LogViolation};
 use sibcheck_checkers::{AnyCheckedHistory, Outcome};
@@ -41,11 +41,11 @@ struct Section {
     subject: String,
     title: String,
     outcome: Option<Outcome>,
-    content: Markup,
+    content: Html,
 }
 
 /// The observed causes of a finding, which stand above its proof.
-fn causes(all: impl IntoIterator<Item = String>) -> Markup {
+fn causes(all: impl IntoIterator<Item = String>) -> Html {
     html! {
         @for cause in all { p { strong { "Cause: " } (Outside(cause)) } }
     }
@@ -93,7 +93,7 @@ fn title(checked: &dyn AnyCheckedHistory) -> Option<String> {
 }
 
 /// Text of several lines.
-fn text(text: &str) -> Markup {
+fn text(text: &str) -> Html {
     html! { pre { (OutsideLines(text)) } }
 }
 
@@ -111,7 +111,7 @@ fn document(sections: &[Section]) -> String {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
                 title { (first) }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 form #tools role="search" hidden {
@@ -136,7 +136,7 @@ fn document(sections: &[Section]) -> String {
                     }
                 }
                 footer { p { "Made by sibcheck " (env!("CARGO_PKG_VERSION")) ". This file needs no network." } }
-                script { (PreEscaped(SCRIPT)) }
+                script { (Html::from_already_escaped_const(SCRIPT)) }
             }
         }
     };
@@ -144,7 +144,7 @@ fn document(sections: &[Section]) -> String {
 }
 
 /// The messages and faults of one run.
-fn message_statistics(run: &CheckedRun) -> Markup {
+fn message_statistics(run: &CheckedRun) -> Html {
     let traffic = &run.record.traffic;
     let fates = [
         ("sent", traffic.sent),

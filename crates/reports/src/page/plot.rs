@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_base::numbers::{count, thousands};
 use sibcheck_checkers::{
     AnyCheckedHistory,
@@ -18,7 +18,7 @@ const HEIGHT: i32 = 90;
 const WIDTH: i32 = 46;
 
 /// A table of counts. What never occurred stands below it, so that it is not overlooked.
-pub(super) fn counts<'n>(title: &str, counts: impl Iterator<Item = (&'n str, u64)>) -> Markup {
+pub(super) fn counts<'n>(title: &str, counts: impl Iterator<Item = (&'n str, u64)>) -> Html {
     let (seen, missing): (Vec<_>, Vec<_>) = counts.partition(|(_, times)| *times > 0);
     let missing: Vec<&str> = missing.into_iter().map(|(name, _)| name).collect();
     html! {
@@ -35,7 +35,7 @@ pub(super) fn counts<'n>(title: &str, counts: impl Iterator<Item = (&'n str, u64
 }
 
 /// Columns with a name below each and a count above it.
-pub(super) fn columns(title: &str, columns: &[(String, u64)]) -> Markup {
+pub(super) fn columns(title: &str, columns: &[(String, u64)]) -> Html {
     let most = columns
         .iter()
         .map(|(_, times)| *times)
@@ -76,7 +76,7 @@ fn height(times: u64, most: u64) -> i32 {
 const MIN_RESPONSES: u64 = 20;
 
 /// How long clients waited for responses.
-pub(super) fn latencies(checked: &dyn AnyCheckedHistory) -> Markup {
+pub(super) fn latencies(checked: &dyn AnyCheckedHistory) -> Html {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
     let first = checked
         .steps(&OpId::all(checked.metadata().operation_count.min(1)).collect::<Vec<_>>())
@@ -90,7 +90,7 @@ pub(super) fn latencies(checked: &dyn AnyCheckedHistory) -> Markup {
 }
 
 /// How long responses took, by powers of two nanoseconds.
-pub(super) fn response_times(by_power: &BTreeMap<u32, u64>) -> Markup {
+pub(super) fn response_times(by_power: &BTreeMap<u32, u64>) -> Html {
     let responses = by_power.values().sum::<u64>();
     html! {
         @if responses >= MIN_RESPONSES {
@@ -100,7 +100,7 @@ pub(super) fn response_times(by_power: &BTreeMap<u32, u64>) -> Markup {
 }
 
 /// A column for each power of two nanoseconds from the first to the last that occurred.
-fn powers(counts: &BTreeMap<u32, u64>, title: &str) -> Markup {
+fn powers(counts: &BTreeMap<u32, u64>, title: &str) -> Html {
     let first = counts.keys().next();
     let last = counts.keys().next_back();
     let range = first
@@ -124,7 +124,7 @@ fn powers(counts: &BTreeMap<u32, u64>, title: &str) -> Markup {
 }
 
 /// How long acknowledged values were missing somewhere, by milliseconds.
-pub(super) fn delays(delays: &BTreeMap<u64, u64>) -> Markup {
+pub(super) fn delays(delays: &BTreeMap<u64, u64>) -> Html {
     let mut by_power: BTreeMap<u32, u64> = BTreeMap::new();
     for (delay, values) in delays {
         *by_power

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_base::{
     numbers::{count, thousands},
     outside::Outside,
@@ -68,7 +68,7 @@ pub(super) fn checked_history(
     checked: &dyn AnyCheckedHistory,
     trace: &[TraceEvent],
     at: usize,
-) -> Markup {
+) -> Html {
     let run = RunTrace {
         linked_proof: (!trace.is_empty()).then(|| format!("p{at}")),
         ..RunTrace::read(checked, trace)
@@ -96,7 +96,7 @@ pub(super) fn checked_history(
 }
 
 /// The details of a violation, its pictures and its steps.
-fn violation(checked: &dyn AnyCheckedHistory, at: usize, run: &RunTrace, name: &str) -> Markup {
+fn violation(checked: &dyn AnyCheckedHistory, at: usize, run: &RunTrace, name: &str) -> Html {
     let violations = checked.violations();
     let Some(violated) = violations.get(at) else {
         return html! {};
@@ -122,7 +122,7 @@ fn violation(checked: &dyn AnyCheckedHistory, at: usize, run: &RunTrace, name: &
     }
 }
 
-fn figure(picture: &Picture, name: &str, label: &str) -> Markup {
+fn figure(picture: &Picture, name: &str, label: &str) -> Html {
     let Picture { bars, left_out, .. } = picture;
     let share = |drawn: usize, all: usize, what| {
         format!("{} of {}", thousands(drawn as u64), count(all as u64, what))
@@ -146,7 +146,7 @@ fn steps(
     picture: &Picture,
     name: &str,
     is_linked: bool,
-) -> Markup {
+) -> Html {
     let link = |step: usize, text: &str| {
         html! {
             @if is_linked { a.moment href={ "#" (step_id(name, step)) } title="Show it in the timeline" { (text) } } @else { (text) }
@@ -193,7 +193,7 @@ fn steps(
 }
 
 /// How the siblings of the key came to be, or how a value got through the nodes.
-fn origins(checked: &dyn AnyCheckedHistory, trace: &Trace) -> Markup {
+fn origins(checked: &dyn AnyCheckedHistory, trace: &Trace) -> Html {
     let versions = Versions::of(checked, 0);
     let way = Way::of(checked, 0, trace);
     html! {
@@ -236,7 +236,7 @@ fn others(
     violations: &[ViolationRef<'_>],
     run: &RunTrace,
     at: usize,
-) -> Markup {
+) -> Html {
     let others = violations
         .iter()
         .enumerate()
@@ -258,7 +258,7 @@ fn others(
     }
 }
 
-fn without_violation(checked: &dyn AnyCheckedHistory, run: &RunTrace, at: usize) -> Markup {
+fn without_violation(checked: &dyn AnyCheckedHistory, run: &RunTrace, at: usize) -> Html {
     let picture = run.picture(checked, None, Scope::Proof);
     html! {
         p.subject { "claim " (checked.verdict().claim_name) }
@@ -269,7 +269,7 @@ fn without_violation(checked: &dyn AnyCheckedHistory, run: &RunTrace, at: usize)
     }
 }
 
-fn untested(checked: &dyn AnyCheckedHistory) -> Markup {
+fn untested(checked: &dyn AnyCheckedHistory) -> Html {
     html! {
         @if !checked.verdict().unknown.is_empty() {
             h2 { "Not tested" }
@@ -279,7 +279,7 @@ fn untested(checked: &dyn AnyCheckedHistory) -> Markup {
 }
 
 /// What the history exercised.
-fn history(checked: &dyn AnyCheckedHistory) -> Markup {
+fn history(checked: &dyn AnyCheckedHistory) -> Html {
     let exercised = checked.exercised();
     let mut situations = Situations::default();
     situations.add_history(checked);
@@ -298,7 +298,7 @@ pub(super) fn by_claim<A: Object>(
     history: &Arc<History<A>>,
     verdicts: &ByClaim<A>,
     at: usize,
-) -> Markup {
+) -> Html {
     let failing = verdicts.failing();
     html! {
         ul {

@@ -2,7 +2,7 @@
 //!
 //! For registers the rows follow the longest valid order, each with the register's value after it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use sibcheck_base::{numbers::count, outside::Outside};
 use sibcheck_checkers::{
     AnyCheckedHistory, Invariant,
@@ -36,7 +36,7 @@ struct OperationRow {
 }
 
 /// The timeline of the violation at a position. `around` is the picture of the operations near its proof.
-pub(super) fn timeline(checked: &dyn AnyCheckedHistory, at: usize, around: &Picture) -> Markup {
+pub(super) fn timeline(checked: &dyn AnyCheckedHistory, at: usize, around: &Picture) -> Html {
     let (rows, caption) =
         longest_order(checked, at).unwrap_or_else(|| (nearest(around), String::new()));
     let interval = |row: &OperationRow| {

@@ -5,6 +5,8 @@ use std::{
     time::Duration,
 };
 
+use crate::durations;
+
 /// Flags, which are printed each after a space. Those without a value are left out.
 #[derive(Debug, Default)]
 #[must_use]
@@ -37,8 +39,7 @@ impl Flags {
 
     /// Adds a time.
     pub fn time(self, name: &str, time: Option<impl Into<Duration>>) -> Self {
-        let text = time.map(|time| humantime::format_duration(time.into()).to_string());
-        self.value(name, text.map(|text| text.replace(' ', "")))
+        self.value(name, time.map(|time| durations::format(time.into())))
     }
 
     /// Adds a flag that is only turned on.

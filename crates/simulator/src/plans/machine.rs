@@ -1,12 +1,8 @@
 //! The machine on which the nodes of a program run: its date, its speed, and their environment.
 
-use std::{
-    collections::BTreeMap,
-    fmt,
-    str::FromStr,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::{collections::BTreeMap, fmt, str::FromStr, time::Duration};
 
+use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use sibcheck_base::{
     names::as_text,
@@ -106,23 +102,39 @@ impl Default for Date {
     }
 }
 
+const EXPECTED_DATE: &str =
+    "expected a date in UTC from 1970 to 2199, as in 2030-01-31 or 2030-01-31T12:00:00Z";
+
+impl Date {
+    /// The date this many seconds after the start of 1970.
+    ///
+    /// # Errors
+    /// If it is after the year 2199.
+    pub fn from_unix_seconds(seconds: u64) -> Result<Self, &'static str> {
+        (seconds <= MAX_DATE)
+            .then_some(Self(seconds))
+            .ok_or(EXPECTED_DATE)
+    }
+}
+
 impl FromStr for Date {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let time = humantime::parse_rfc3339_weak(text)
-            .or_else(|_| humantime::parse_rfc3339(&format!("{text}T00:00:00Z")));
-        let seconds = time
-            .ok()
-            .and_then(|time| time.duration_since(UNIX_EPOCH).ok())
-            .map(|time| time.as_secs());
-        seconds.filter(|seconds| *seconds <= MAX_DATE).map(Self).ok_or("expected a date in UTC from 1970 to 2199, as in 2030-01-31 or 2030-01-31T12:00:00Z")
+        ["", "Z", "T00:00:00Z"]
+            .iter()
+            .find_map(|omitted| format!("{text}{omitted}").parse::<Timestamp>().ok())
+            .and_then(|time| u64::try_from(time.as_second()).ok())
+            .ok_or(EXPECTED_DATE)
+            .and_then(Self::from_unix_seconds)
     }
 }
 
 impl fmt::Display for Date {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(self.0)).fmt(f)
+        Timestamp::from_second(self.0.cast_signed())
+            .map_err(|_| fmt::Error)?
+            .fmt(f)
     }
 }
 
@@ -175,5 +187,32 @@ impl From<Variables> for Vec<String> {
 impl fmt::Display for Variables {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&Vec::from(self.clone()).join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_may_omit_its_zone_or_its_time() {
+        for (text, written) in [
+            ("1970-01-01", "1970-01-01T00:00:00Z"),
+            ("2030-01-31 12:00:05", "2030-01-31T12:00:05Z"),
+            ("2030-01-31T12:00:05.9Z", "2030-01-31T12:00:05Z"),
+            ("2030-01-31T12:00:05+00:00", "2030-01-31T12:00:05Z"),
+            ("2030-01-31T12:00:05+02:00", "2030-01-31T10:00:05Z"),
+            ("2199-12-31T23:59:60Z", "2199-12-31T23:59:59Z"),
+        ] {
+            assert_eq!(text.parse::<Date>().unwrap().to_string(), written);
+        }
+        for text in [
+            "1969-12-31",
+            "2200-01-01",
+            "2030-02-30",
+            "2030-01-31T12:00:05[Europe/Berlin]",
+        ] {
+            assert_eq!(text.parse::<Date>(), Err(EXPECTED_DATE), "{text}");
+        }
     }
 }
