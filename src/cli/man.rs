@@ -2,7 +2,7 @@
 
 use std::{fs, path::PathBuf};
 
-use clap::{Args, CommandFactory as _};
+use clap::Args;
 use sibcheck_base::outside;
 
 use super::{Exit, Failure};
@@ -21,7 +21,7 @@ pub(super) struct Arguments {
 pub(super) fn man(arguments: &Arguments) -> Result<Exit, Failure> {
     let folder = &arguments.folder;
     fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(super::Arguments::command(), folder))
+        .and_then(|()| clap_mangen::generate_to(super::command(), folder))
         .map_err(|error| {
             let folder = outside::path(folder);
             Failure::machine(format!("failed to write the pages into {folder}: {error}"))

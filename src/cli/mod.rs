@@ -76,8 +76,6 @@ pub use sibcheck_results::exit::{Exit, Failure};
 #[command(mut_subcommand("fuzz", |command| fuzz::adapt(check::help::arrange(command))))]
 #[command(mut_subcommands(short_help::shorten))]
 #[command(mut_subcommands(library::restrict))]
-#[command(help_template = overview::TEMPLATE)]
-#[command(before_help = overview::commands(false), before_long_help = overview::commands(true))]
 #[command(after_help = "Example: sibcheck check --bin ./my-node --nodes 3")]
 #[command(after_long_help = "\
 Examples:
@@ -186,9 +184,14 @@ fn become_a_node(words: &[OsString]) {
     std::process::exit(126);
 }
 
+/// The definition of the whole command line.
+fn command() -> clap::Command {
+    overview::add(Arguments::command())
+}
+
 /// Parses a command line.
 fn parse(words: &[OsString]) -> Result<(Arguments, CommandLine), clap::Error> {
-    let mut command = Arguments::command();
+    let mut command = command();
     let matches = command.try_get_matches_from_mut(words)?;
     let arguments =
         Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
@@ -202,7 +205,7 @@ fn report_unparsed(error: &clap::Error, words: &[OsString]) -> Exit {
         .iter()
         .map(|word| Outside(word.to_string_lossy()).to_string())
         .collect();
-    if let Err(harmless) = Arguments::try_parse_from(&words) {
+    if let Err(harmless) = command().try_get_matches_from(&words) {
         return refuse(harmless, &words);
     }
     // The escaped command line is valid, so only a control character was wrong.

@@ -1,6 +1,6 @@
 //! The list of commands in `-h` and `--help`, by groups.
 
-use clap::{Command, Subcommand as _};
+use clap::Command;
 
 /// The commands under each heading. The others come last.
 const GROUPS: [(&str, &[&str]); 3] = [
@@ -13,12 +13,21 @@ const GROUPS: [(&str, &[&str]); 3] = [
 ];
 
 /// The layout of the program's own help, which has the list of commands in place of `before-help`.
-pub(super) const TEMPLATE: &str =
+const TEMPLATE: &str =
     "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}Options:\n{options}{after-help}";
 
+/// Puts the list of its commands into the program's help.
+pub(super) fn add(program: Command) -> Command {
+    let short = commands(&program, false);
+    let full = commands(&program, true);
+    program
+        .help_template(TEMPLATE)
+        .before_help(short)
+        .before_long_help(full)
+}
+
 /// Lists the commands. Unless the list is `full`, only those of the first group are described.
-pub(super) fn commands(full: bool) -> String {
-    let all = super::Command::augment_subcommands(Command::new(""));
+fn commands(all: &Command, full: bool) -> String {
     let names = all.get_subcommands().map(Command::get_name);
     let others: Vec<_> = names
         .filter(|name| GROUPS.iter().all(|(_, names)| !names.contains(name)))
