@@ -5,13 +5,11 @@ mod support;
 
 mod api;
 mod architecture;
-mod check;
 mod cli;
 mod manual;
 mod node;
 mod reports;
 mod rust_tests;
 mod saved_files;
-mod servers;
 mod stores;
 mod verify;

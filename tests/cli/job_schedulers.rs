@@ -136,7 +136,7 @@ fn the_recipes_write_reports_that_merge_even_after_an_eviction() {
     terminate_after(&mut pod, "VIOLATED");
     CommandOutput::new(pod.wait_with_output().unwrap()).expect(1, &["report written"]);
 
-    let [merge, _] = crate::manual::ci_recipes::recipes();
+    let [merge, _] = crate::support::recipes::recipes();
     run_script(&folder, &merge.replace("/shards", "shards")).expect(
         1,
         &[

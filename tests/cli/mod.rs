@@ -1,8 +1,7 @@
-//! Tests of the command line on the built-in stores.
+//! Tests of the command line on the built-in stores, and one real check for each command.
 
 mod basics;
 mod demo;
-mod fuzz;
+mod every_command;
 mod help;
 mod job_schedulers;
-mod shards;

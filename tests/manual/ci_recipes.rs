@@ -1,34 +1,11 @@
-//! Tests what docs/guide/ci.md and cluster.md promise: their shell steps work as they stand there, and CI gets reports that it can show.
+//! Tests what docs/guide/ci.md and cluster.md promise: shards merge, and CI gets reports that it can show.
 
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use std::{fs, path::Path};
+use std::fs;
 
-use crate::support::{self, CommandOutput, empty_folder, have, read_json, root, run_args, search};
-
-const PAGE: &str = include_str!("../../docs/guide/ci.md");
-
-pub(crate) fn recipes() -> [&'static str; 2] {
-    let blocks = include_str!("../../docs/guide/cluster.md")
-        .split("<!-- recipe -->\n```sh\n")
-        .skip(1);
-    let blocks: Vec<_> = blocks
-        .map(|from| from.split_once("```").unwrap().0)
-        .collect();
-    blocks.try_into().unwrap()
-}
-
-/// Runs steps of the page, with smaller budgets.
-fn shell(folder: &Path, steps: &str) -> CommandOutput {
-    let steps = steps
-        .replace("--nodes 3", search::quick_or_full("--nodes 1", "--nodes 3"))
-        .replace("--runs 20", "--runs 2")
-        .replace("--for 1m", "--runs 2")
-        .replace("--for 30m", "--runs 4 --seed 1 --shrink-for 0s")
-        .replace("/shards", "shards");
-    CommandOutput::capture(support::shell(folder, &steps).env("GITHUB_STEP_SUMMARY", "summary.md"))
-}
+use crate::support::{self, empty_folder, have, recipes::shell, root, run_args};
 
 #[test]
 fn shards_of_a_library_are_merged() {
@@ -80,89 +57,6 @@ fn a_missing_shard_is_no_success() {
     assert_ne!(plans("sibcheck-results/corpus"), plans("1/corpus"));
     shell(&folder, "sibcheck fuzz --store dotted --runs 1 --ops 1 --faults crash,loss,pause --seed 1 --shard 2/2 --no-feedback --format json --output 2.json").expect(3, &[]);
     shell(&folder, "sibcheck merge 1.json 2.json").expect(3, &["shard 2/2 was inconclusive"]);
-}
-
-#[test]
-fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
-    if !have("python3") {
-        return;
-    }
-    let folder = empty_folder("ci-recipe");
-    let install = |node: &str, name: &str| {
-        fs::copy(
-            root().join("examples/nodes/python").join(node),
-            folder.join(name),
-        )
-        .unwrap()
-    };
-    let [merge, sharded_check] = recipes();
-    install("vc_store.py", "vc_store.py");
-    install("vc_store_lossy.py", "node.py");
-    let size = search::quick_or_full("--ops 30 --leave-out all", "--ops 60");
-    shell(
-        &folder,
-        &format!("sibcheck init --bin 'python3 node.py' --nodes 3 {size} --faults none"),
-    )
-    .expect(0, &[]);
-    shell(&folder, "sibcheck check --seed 1 --shrink-for 0s").expect(1, &[]);
-    shell(&folder, "sibcheck keep sibcheck-results/program-seed-1").expect(0, &[]);
-    shell(&folder, "sibcheck check --seed 1 --runs 20").expect(1, &[]);
-
-    for k in 1..=2 {
-        let options = format!(
-            "--shard {k}/2 --results shards/{k} --format json --output shards/{k}/report.json"
-        );
-        shell(
-            &folder,
-            &format!("mkdir -p shards/{k}; sibcheck fuzz --for 30m {options}"),
-        )
-        .expect(1, &[]);
-    }
-    shell(&folder, merge).expect(1, &["(2 found): merged/"]);
-    let report = read_json(&folder.join("report.json"));
-    let saved = report["findings"][0]["saved_in"].as_str().unwrap();
-    shell(&folder, &format!("sibcheck replay {saved}")).expect(1, &[]);
-
-    install("vc_store.py", "node.py");
-
-    for (_, step) in PAGE.lines().filter_map(|line| line.split_once(" run: ")) {
-        shell(&folder, step).expect(0, &[]);
-    }
-    assert!(
-        fs::read_to_string(folder.join("summary.md"))
-            .unwrap()
-            .contains("valid")
-    );
-    shell(&folder, sharded_check).expect(0, &[]);
-    assert_eq!(read_json(&folder.join("report.json"))["exit_code"], 0);
-
-    shell(
-        &folder,
-        "rm sibcheck.toml; mkdir plans; mv sibcheck-plans plans/python",
-    )
-    .expect(0, &[]);
-    let programs = folder.join("plans/programs.toml");
-    let replay = |list: &str, words: &[&str]| {
-        fs::write(&programs, list).unwrap();
-        run_args(&folder, words)
-    };
-    let words = [
-        "replay",
-        "--programs",
-        "plans/programs.toml",
-        "plans/python",
-    ];
-    let list = PAGE
-        .split_once("```toml\n")
-        .unwrap()
-        .1
-        .split_once("```")
-        .unwrap()
-        .0;
-    replay(list, &words).expect(0, &[]);
-    replay("java = \"java Node\"\n", &words).expect(2, &["the folder java"]);
-    replay("python: node\n", &words).expect(2, &["programs.toml", "as in \"python\""]);
-    replay("", &words).expect(2, &["this plan was made for a program"]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests that the README and the manual agree with the program.
 
-pub(crate) mod ci_recipes;
+mod ci_recipes;
 mod findings;
 mod guide;
 mod links;

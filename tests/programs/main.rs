@@ -5,13 +5,16 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod check;
 mod cli;
 mod disks;
 mod libraries;
+mod manual;
 mod processes;
 mod protocol;
 mod saved_files;
 mod search;
+mod servers;
 mod time;
 mod verdicts;
 mod virtual_time;

@@ -1,5 +1,4 @@
 //! Tests of reports for terminals and browsers.
 
-pub(crate) mod html;
+mod html;
 mod terminal;
-mod timeline;

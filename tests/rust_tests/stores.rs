@@ -17,7 +17,6 @@ mod data_types;
 #[allow(dead_code, unreachable_pub)]
 mod register_node;
 
-use crate::support::search::quick_or_full;
 use data_types::{DottedMap, RegisterMap};
 
 #[test]
@@ -91,36 +90,6 @@ fn a_history_is_held_to_an_isolation_level() {
             .unwrap_err()
             .kind(),
         ProblemKind::Inconclusive
-    );
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-fn a_program_is_held_to_an_isolation_level_and_may_fail() {
-    let node = [env!("CARGO_BIN_EXE_sibcheck"), "node", "--store", "raft"];
-    let dialect: Dialect = "store-2pc-snapshots".parse().unwrap();
-    // Snapshots allow write skew without any fault.
-    let quick = Check::new().runs(3).faults([]).leave_out("all");
-    let check = quick_or_full(quick, Check::new().runs(8));
-    let with_faults = Check::new().runs(1).operations(40).leave_out("all");
-    quick_or_full(&with_faults, &check)
-        .program(node, dialect.clone())
-        .unwrap();
-    let problem = check
-        .isolation(Level::STRICT_SERIALIZABLE)
-        .program(node, dialect.clone())
-        .unwrap_err();
-    let again = Check::new()
-        .replay(problem.plan().unwrap())
-        .program(node, dialect)
-        .unwrap_err();
-    assert_eq!(again.kind(), ProblemKind::Violation);
-    assert_eq!(
-        Check::new()
-            .program(["false"], Dialect::Vc)
-            .unwrap_err()
-            .kind(),
-        ProblemKind::NodeFailure
     );
 }
 

@@ -3,13 +3,17 @@
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 pub(crate) mod blocks;
+pub(crate) mod browser;
 pub(crate) mod bugs;
 pub(crate) mod histories;
 #[cfg(target_os = "linux")]
 pub(crate) mod namespaces;
+pub(crate) mod recipes;
 pub(crate) mod runs;
 pub(crate) mod search;
 pub(crate) mod skip;
+#[cfg(unix)]
+pub(crate) mod tutorials;
 
 use std::{
     env,

@@ -7,5 +7,6 @@ mod init;
 mod pasted_commands;
 mod profiles;
 mod report_formats;
+mod shards;
 mod terminal_escapes;
 mod user_files;

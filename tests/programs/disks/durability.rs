@@ -3,7 +3,7 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
-use crate::support::{CommandOutput, ROOT, TEST_NODES, empty_folder, have, run_line, search};
+use crate::support::{self, CommandOutput, ROOT, TEST_NODES, empty_folder, have, run_line, search};
 
 const PLAIN: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas";
 const BRIEF: &str = "check --seed 1 --runs 1 --ops 30 --shrink-for 0s";
@@ -177,4 +177,44 @@ fn a_restart_without_a_write_shows_what_was_never_sent() {
             run_on_journal(LONGER, class, options).expect(code, &[]);
         }
     }
+}
+
+#[test]
+fn crashes_of_a_served_store_lose_nothing_in_virtual_time() {
+    if !support::has_virtual_time() {
+        return;
+    }
+    let folder = support::empty_folder("durable-virtual");
+    let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
+    let check = |bin: &str, expected: i32| {
+        let words = ["check", "--bin", bin, "--dialect", "dvv", "--nodes", "3"];
+        let more = [
+            "--faults",
+            "crash",
+            "--time",
+            "virtual",
+            "--runs",
+            "2",
+            "--leave-out",
+            "all",
+            "--seed",
+            "1",
+        ];
+        let claim = [
+            "--claim",
+            "quorum",
+            "--shrink-for",
+            "0s",
+            "--all-faults-at-once",
+        ];
+        let output = support::sibcheck(&folder, &[&words[..], &more, &claim].concat())
+            .output()
+            .unwrap();
+        let printed = String::from_utf8(output.stdout).unwrap();
+        let errors = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(expected), "{printed}{errors}");
+    };
+    check(&bin, 0);
+    // A node that forgets its state assigns the same dots again.
+    check(&format!("env -u SIBCHECK_DATA_DIR {bin}"), 1);
 }

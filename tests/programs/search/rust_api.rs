@@ -5,7 +5,10 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck::workloads::Dialect;
+use sibcheck::{
+    testing::{Check, Level, ProblemKind},
+    workloads::Dialect,
+};
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
     Campaign, CampaignState, FirstFailure, WantedFaults, fault_levels, reproduce_and_shrink,
@@ -14,7 +17,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
-use crate::support::{self, have, runs::until_failure};
+use crate::support::{self, have, runs::until_failure, search::quick_or_full};
 
 const CORRECT: &str = "vc_store.py";
 const LOSSY: &str = "vc_store_lossy.py";
@@ -94,4 +97,33 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
     assert_eq!(observed.run.history.verdict().outcome, Outcome::Violated);
     assert_eq!(again.repeats, None, "it fails alike each time");
     assert!(tries > 0 && again.tries > 0);
+}
+
+#[test]
+fn a_program_is_held_to_an_isolation_level_and_may_fail() {
+    let node = [env!("CARGO_BIN_EXE_sibcheck"), "node", "--store", "raft"];
+    let dialect: Dialect = "store-2pc-snapshots".parse().unwrap();
+    // Snapshots allow write skew without any fault.
+    let quick = Check::new().runs(3).faults([]).leave_out("all");
+    let check = quick_or_full(quick, Check::new().runs(8));
+    let with_faults = Check::new().runs(1).operations(40).leave_out("all");
+    quick_or_full(&with_faults, &check)
+        .program(node, dialect.clone())
+        .unwrap();
+    let problem = check
+        .isolation(Level::STRICT_SERIALIZABLE)
+        .program(node, dialect.clone())
+        .unwrap_err();
+    let again = Check::new()
+        .replay(problem.plan().unwrap())
+        .program(node, dialect)
+        .unwrap_err();
+    assert_eq!(again.kind(), ProblemKind::Violation);
+    assert_eq!(
+        Check::new()
+            .program(["false"], Dialect::Vc)
+            .unwrap_err()
+            .kind(),
+        ProblemKind::NodeFailure
+    );
 }

@@ -7,6 +7,7 @@ mod default_options;
 mod evidence;
 mod harness_effects;
 mod known_marks;
+mod layouts;
 mod rust_tests;
 mod shortfalls;
 mod whole_runs;

@@ -1,4 +1,4 @@
-//! Tests of the relay between two simple kernels. `tests/servers/sockets.rs` has those with Linux.
+//! Tests of the relay between two simple kernels. `tests/programs/servers/sockets.rs` has those with Linux.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 

@@ -177,7 +177,7 @@ fn the_shim_of_init_passes_clocks() {
     };
     fs::write(
         folder.join("server.py"),
-        include_str!("../fixtures/nodes/clock_server.py"),
+        include_str!("../../fixtures/nodes/clock_server.py"),
     )
     .unwrap();
     run_line(&folder, "init --shim store.py").expect(0, &[]);
@@ -244,11 +244,11 @@ fn an_upgrade_is_an_action_of_the_shim_for_registers() {
     };
     fs::write(
         folder.join("server.py"),
-        include_str!("../fixtures/nodes/register_server.py"),
+        include_str!("../../fixtures/nodes/register_server.py"),
     )
     .unwrap();
     run_line(&folder, "init --shim store.py --dialect lin-kv").expect(0, &["--dialect lin-kv"]);
-    let guide = include_str!("../../docs/guide/disks.md");
+    let guide = include_str!("../../../docs/guide/disks.md");
     let action = guide
         .split("def action_upgrade")
         .nth(1)

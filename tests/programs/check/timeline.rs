@@ -8,9 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{
-    reports::html::{console, with_script},
-    support::{CommandOutput, have, namespaces, run_script, storage_project},
+use crate::support::{
+    CommandOutput,
+    browser::{console, with_script},
+    have, namespaces, run_script, storage_project,
 };
 
 const FINDING: &str = "out/program-seed-1";
@@ -20,7 +21,7 @@ fn timeline_project(name: &str) -> Option<PathBuf> {
     let folder = have("python3").then(|| storage_project(&format!("timeline-{name}")))?;
     fs::write(
         folder.join("node.py"),
-        include_str!("../fixtures/nodes/timeline.py"),
+        include_str!("../../fixtures/nodes/timeline.py"),
     )
     .unwrap();
     Some(folder)
