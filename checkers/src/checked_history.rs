@@ -13,11 +13,15 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
+    collections,
     explanation::{Explanation, Moment, Timeline, last_moments, proof_steps},
     figures::VerdictFigures,
     history::{self, Action, FaultRecord, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
+    registers,
     relations::Link,
+    sequential::Exchange,
+    transactions::Transaction,
     verdict::{Invariant, Outcome, ProofStep, Reason, Unknown, Verdict, Violation},
 };
 
@@ -250,7 +254,22 @@ impl<A: Object> CheckedHistory<A> {
     }
 }
 
+/// Makes this crate compile [`AnyCheckedHistory`] for each of its objects. Other crates then call these copies of the
+/// methods that are marked `#[inline(never)]`, instead of compiling their own.
+#[doc(hidden)]
+#[inline(never)]
+pub fn compiled_once<'c>(
+    siblings: &'c CheckedHistory<Action>,
+    registers: &'c CheckedHistory<registers::history::Action>,
+    collections: &'c CheckedHistory<collections::Action>,
+    transactions: &'c CheckedHistory<Transaction>,
+    exchanges: &'c CheckedHistory<Exchange>,
+) -> [&'c dyn AnyCheckedHistory; 5] {
+    [siblings, registers, collections, transactions, exchanges]
+}
+
 impl<A: Object> Proofs for CheckedHistory<A> {
+    #[inline(never)]
     fn explanation(&self, violation: usize) -> Explanation {
         let mut explanation = self.verdict.violations[violation].explanation(&self.history);
         if let Some(cause) = self.cause(violation) {
@@ -265,18 +284,22 @@ impl<A: Object> Proofs for CheckedHistory<A> {
         explanation
     }
 
+    #[inline(never)]
     fn sentence(&self, violation: usize) -> String {
         self.verdict.violations[violation].sentence(&self.history)
     }
 
+    #[inline(never)]
     fn timeline(&self, violation: usize) -> Timeline {
         self.with_cause(violation).timeline(&self.history)
     }
 
+    #[inline(never)]
     fn links(&self, violation: usize) -> Vec<Link> {
         self.with_cause(violation).links(&self.history)
     }
 
+    #[inline(never)]
     fn expected(&self, violation: usize) -> Vec<(OpId, String)> {
         let all = self
             .cause(violation)
@@ -352,29 +375,35 @@ impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
         invariants.map(times).collect()
     }
 
+    #[inline(never)]
     fn keeps(&self) -> Vec<(Claim, &'static str)> {
         let claims = A::keeps(&self.history, &self.verdict).into_iter();
         claims.map(|claim| (claim, A::summary(claim))).collect()
     }
 
+    #[inline(never)]
     fn exchange(&self, op: OpId, numbers: Numbers<'_>) -> [String; 2] {
         A::exchange(&self.history, op, numbers)
     }
 
+    #[inline(never)]
     fn why(&self, unknown: &Unknown) -> String {
         unknown.sentence(&self.history)
     }
 
+    #[inline(never)]
     fn why_briefly(&self, unknown: &Unknown) -> String {
         unknown
             .reason
             .briefly(A::why_nothing_was_tested(&self.history))
     }
 
+    #[inline(never)]
     fn to_json(&self) -> Json {
         self.verdict.to_json(&self.history)
     }
 
+    #[inline(never)]
     fn situations(&self) -> Vec<(&'static str, u64)> {
         A::situations(&self.history, &self.verdict)
     }
@@ -401,18 +430,22 @@ impl<A: Object> AnyCheckedHistory for CheckedHistory<A> {
         }
     }
 
+    #[inline(never)]
     fn steps(&self, operations: &[OpId]) -> Vec<ProofStep> {
         proof_steps(&self.history, operations)
     }
 
+    #[inline(never)]
     fn last_moments(&self, most: usize) -> Vec<Moment> {
         last_moments(&self.history, most)
     }
 
+    #[inline(never)]
     fn write_history(&self, writer: &mut dyn Write) -> io::Result<()> {
         A::write_history(&self.history, writer)
     }
 
+    #[inline(never)]
     fn has_history_of(&self, other: &dyn AnyCheckedHistory) -> bool {
         let other = other.of::<A>();
         other.is_some_and(|other| other.history == self.history)
