@@ -352,7 +352,9 @@ impl<M: Clone> CausalKnowledge for SimulatedKnowledge<'_, M> {
     }
 }
 
+// A crate that uses a method with `#[inline(never)]` calls the copy of a dependency, instead of compiling its own.
 impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
+    #[inline(never)]
     fn new(plan: &'a Plan, nodes: &'a mut N) -> Self {
         let capacity = plan.operations() + plan.keys.len() * plan.nodes as usize;
         let setup = RunSetup {
@@ -420,6 +422,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
+    #[inline(never)]
     fn run(&mut self) {
         self.start();
         self.handle_events();
@@ -484,6 +487,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.resume_agenda();
     }
 
+    #[inline(never)]
     fn finish(mut self) -> (RecordedRun<W::Object>, Recording<N::Message>) {
         let mut cut_short = None;
         if self.stage != RunStage::Done {

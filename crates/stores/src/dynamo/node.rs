@@ -113,6 +113,7 @@ const COMPARES: u64 = 8;
 /// Rounds from one attempt to reap tombstones to the next.
 const REAPS: u64 = 16;
 
+// A crate that uses a method with `#[inline(never)]` calls the copy of a dependency, instead of compiling its own.
 impl<V: StoredValue> StoreNode for Dynamo<V> {
     type Request = SiblingRequest<V>;
     type Answer = SiblingAnswer<V, sibcheck_clocks::DottedVersionVector>;
@@ -126,6 +127,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         Self::build(Store::DYNAMO, setting)
     }
 
+    #[inline(never)]
     fn build(store: Store, setting: Setting) -> Self {
         let name = setting.name();
         let peers = setting.peers();
@@ -188,6 +190,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         self.start = number;
     }
 
+    #[inline(never)]
     fn start(
         &mut self,
         found: &mut dyn Iterator<Item = (Place, Record<V>)>,
@@ -243,6 +246,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         }
     }
 
+    #[inline(never)]
     fn request(
         &mut self,
         id: RequestId,
@@ -284,6 +288,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         }
     }
 
+    #[inline(never)]
     fn message(&mut self, from: u32, message: &Message<V>, effects: &mut Effects<V>) {
         if let Some(known) = message.to_life
             && known > self.incarnation()
@@ -352,6 +357,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
     }
 
     /// Runs one round of background work, and sets the timer for the next one.
+    #[inline(never)]
     fn timer(&mut self, _: u32, effects: &mut Effects<V>) {
         self.round += 1;
         self.give_up_late(effects);
@@ -368,10 +374,12 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         effects.push(Effect::SetTimer(self.every, ROUND));
     }
 
+    #[inline(never)]
     fn change_members(&mut self, change: Change, effects: &mut Effects<V>) {
         self.request_change(change, effects);
     }
 
+    #[inline(never)]
     fn remove_member(&mut self, node: u32, effects: &mut Effects<V>) {
         self.remove(&[node], effects);
     }
@@ -396,6 +404,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         Some((&message.body).into())
     }
 
+    #[inline(never)]
     fn local_reads(&self) -> Vec<(Key, Self::Answer)> {
         let read = |(key, kept): (&Key, &KeyRecord<V>)| {
             (
@@ -410,6 +419,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         self.held.named(self.identity)
     }
 
+    #[inline(never)]
     fn bytes(message: &Message<V>) -> Option<u64> {
         Some(message.bytes())
     }
