@@ -21,7 +21,7 @@ use serde_json::Value as Json;
 use sibcheck_base::{
     files::{self, FileKind},
     outside,
-    sorting::Order,
+    sorting::{Gather as _, Order},
 };
 use sibcheck_checkers::{Anomaly, AnyCheckedHistory, Invariant, Outcome};
 use sibcheck_driver::driver::FILES_EXTENSION;
@@ -312,7 +312,7 @@ pub(crate) fn compare(
 
 /// `violated: dominance, no lost update`.
 fn describe(outcome: Outcome, anomalies: impl Iterator<Item = Anomaly>) -> String {
-    let names: BTreeSet<_> = anomalies.map(|each| (each.invariant, each.name)).collect();
+    let names: BTreeSet<_> = anomalies.map(|each| (each.invariant, each.name)).gather();
     let names: Vec<_> = names.into_iter().map(|(_, name)| name).collect();
     if names.is_empty() {
         outcome.name().to_owned()

@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::sorting::Gather as _;
+
 /// Records by key: those that are durable, and the writes that are not synced yet.
 #[derive(Clone, Debug)]
 pub struct Disk<K, R> {
@@ -50,7 +52,7 @@ impl<K: Ord, R> Disk<K, R> {
     /// lost a write or removal.
     pub fn crash(&mut self, survive: usize) -> usize {
         self.settle(survive);
-        let lost: BTreeSet<K> = self.unsynced.drain(..).map(|(key, _)| key).collect();
+        let lost: BTreeSet<K> = self.unsynced.drain(..).map(|(key, _)| key).gather();
         lost.len()
     }
 

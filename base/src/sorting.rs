@@ -43,6 +43,18 @@ impl<T> Order<T> for [T] {
     }
 }
 
+/// Fills a B-tree item by item. [`Iterator::collect`] sorts the items first, and compiles a sort for each call.
+pub trait Gather: Iterator + Sized {
+    /// As [`Iterator::collect`].
+    fn gather<C: Default + Extend<Self::Item>>(self) -> C {
+        let mut all = C::default();
+        all.extend(self);
+        all
+    }
+}
+
+impl<I: Iterator> Gather for I {}
+
 /// The positions of a list in the order of their items; none if that is the order that they have.
 fn sorted_positions(length: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
     if (1..length).all(|at| compare(at - 1, at).is_le()) {

@@ -6,6 +6,7 @@
 use std::{collections::BTreeMap, fmt::Debug};
 
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeMap};
+use sibcheck_base::sorting::Gather as _;
 
 use crate::{
     claim::{Claim, Promise},
@@ -78,7 +79,7 @@ pub struct ExerciseCounts([u64; Invariant::ALL.len()]);
 
 impl From<ExerciseCounts> for BTreeMap<Invariant, u64> {
     fn from(exercised: ExerciseCounts) -> Self {
-        exercised.iter().filter(|(_, times)| *times > 0).collect()
+        exercised.iter().filter(|(_, times)| *times > 0).gather()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
 
 use super::Options;
@@ -81,7 +82,7 @@ impl Facts {
             .iter()
             .filter(|(experiment, _)| is_wanted(**experiment))
             .filter_map(|(experiment, result)| Some((experiment.topic(), result.err()?)));
-        let unknown: BTreeMap<_, _> = topics.chain(experiments).collect();
+        let unknown: BTreeMap<_, _> = topics.chain(experiments).gather();
         unknown
             .iter()
             .map(|(topic, why)| format!("{topic} is unknown, since {why}"))

@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
+use sibcheck_base::sorting::Gather as _;
 
 use super::{
     Call, CollectionHistory, CollectionOperation, VerdictBuilder, commits,
@@ -150,7 +151,7 @@ impl LogObservations {
     fn poll(&mut self, (op, operation): (OpId, &CollectionOperation), completed: u64) {
         let request = operation.action.request.text();
         let response = operation.action.response.text();
-        let mut request: BTreeMap<_, _> = Raw(&request).fields().collect();
+        let mut request: BTreeMap<_, _> = Raw(&request).fields().gather();
         let final_at = operation.action.last.then_some(operation.node);
         if let Some(node) = final_at {
             let polls = self.finals.entry(node).or_insert(FinalPolls {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sibcheck_base::numbers::count;
+use sibcheck_base::{numbers::count, sorting::Gather as _};
 
 use super::{Describer, time, timeline::FaultInSpan};
 use crate::history::{AffectedMessage, FaultKind, FaultRecord, NAMELESS, Name, Party, TimeNs};
@@ -146,7 +146,7 @@ impl<A: Object> Describer<'_, A> {
     /// Which nodes did not receive messages from which: groups that were cut off from each other,
     /// and links that were cut in one direction. O(links · log).
     fn links(&self, cut: &[(u32, u32)]) -> String {
-        let cut: BTreeSet<(u32, u32)> = cut.iter().copied().collect();
+        let cut: BTreeSet<(u32, u32)> = cut.iter().copied().gather();
         let names = |nodes: &BTreeSet<u32>| {
             let names = nodes.iter().map(|node| self.node(*node).to_string());
             let names: Vec<String> = names.collect();

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::numbers::plural;
+use sibcheck_base::{numbers::plural, sorting::Gather as _};
 
 use super::Describer;
 use crate::{
@@ -117,7 +117,7 @@ impl<A: Object> Violation<A> {
     /// The evidence and all direct and indirect sources of its contexts, in the order of
     /// invocation. O(relevant operations · log).
     fn relevant_operations(&self, history: &History<A>) -> Vec<OpId> {
-        let mut found: BTreeSet<OpId> = self.evidence.iter().copied().collect();
+        let mut found: BTreeSet<OpId> = self.evidence.iter().copied().gather();
         let mut open = self.evidence.clone();
         while let Some(op) = open.pop() {
             let sources = history.operations[op.at()].action.sources();
@@ -214,7 +214,7 @@ fn add_faults<A: Object>(
     let nodes: BTreeSet<u32> = listed
         .iter()
         .map(|op| history.operations[op.at()].node)
-        .collect();
+        .gather();
     let mut faults: Vec<(TimeNs, usize, String)> = (0..)
         .zip(&history.faults)
         .filter(|(_, fault)| is_step(fault))

@@ -68,6 +68,7 @@ use by_key::ByKey;
 use history::{Action, OpId, Status, ValueId};
 use observed::{Obstacle, Proof, RelevantOperation};
 use search::{SearchResult, Subhistory};
+use sibcheck_base::sorting::Gather as _;
 use verdict::{Contradiction, Figures, Reason, RegisterFinding, Start, Unknown};
 use weaker::WeakerChecks;
 
@@ -228,7 +229,7 @@ fn name_failed_writes(history: &RegisterHistory, violations: &mut [RegisterViola
         .iter()
         .filter_map(unwritten)
         .map(|place| (place, None))
-        .collect();
+        .gather();
     if wanted.is_empty() {
         return;
     }

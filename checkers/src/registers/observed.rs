@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{
     history::{Action, OpId, RegisterHistory, RegisterOperation, Status, Time},
     verdict::RegisterFinding,
@@ -148,7 +150,7 @@ impl Register<'_> {
         // Finds the operations that the evidence already shows to have taken effect: what an answer
         // observed, and what in turn that observed, if it is part of the evidence. A string shows
         // all appends that it consists of.
-        let chosen: BTreeSet<Local> = locals.iter().copied().collect();
+        let chosen: BTreeSet<Local> = locals.iter().copied().gather();
         let mut covered = BTreeSet::new();
         for local in locals {
             let mut next = self.observed_by(*local);

@@ -29,6 +29,8 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{
     by_key::ByKey,
     evidence::sort_by_invocation,
@@ -385,7 +387,7 @@ impl<'h> KeyChecker<'h> {
         let writes = writes.into_iter();
         writes
             .map(|(owner, writes)| (owner, Successors::of(writes)))
-            .collect()
+            .gather()
     }
 
     fn keeps_updates(&mut self, last: &[RegisterRead<'h>]) {

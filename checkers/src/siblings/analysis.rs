@@ -3,6 +3,8 @@
 //! Invariants are tested once, key by key and independently of each other. The verdict on a promise
 //! selects the results that belong to it, so one analysis can check several claims.
 
+use sibcheck_base::sorting::Gather as _;
+
 use crate::{
     claim::{Claim, Promise},
     history::{History, OpId},
@@ -103,7 +105,7 @@ impl SiblingAnalysis {
         }
         let beside_versions = self.keys.iter().any(|key| key.lost_beside_versions);
         let drops = self.keys.iter().flat_map(|key| &key.superseded_drops);
-        let drops = drops.copied().collect();
+        let drops = drops.copied().gather();
         violations.order_by_key(|violation| report_order::rank(violation, beside_versions, &drops));
         let of_history = self.untested(promise, &exercised, violations.is_empty());
         let of_history = of_history.map(|reason| Unknown { key: None, reason });

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
+
 use crate::history::{Data, History, OpId, Status, Value};
 
 /// How many operations before the read are searched for a write to another key.
@@ -30,7 +32,7 @@ pub(crate) fn mangled_write(
     if let Some(delete) = operations.iter().find(is_its_delete) {
         return Some(*delete);
     }
-    let intact: BTreeSet<String> = returned_by(&read).collect();
+    let intact: BTreeSet<String> = returned_by(&read).gather();
     let is_earlier_write = |id: &&OpId| {
         let op = operation(id);
         op.is_write() && !op.write().tombstone && Some(op.invoked) <= operation(&read).completed
@@ -54,7 +56,7 @@ pub(crate) fn mangled_write(
         .iter()
         .filter_map(|(id, written)| Some((overlap(written, &garbage)?, *id)));
     scores.max().map(|(_, id)| id).or_else(|| {
-        let returned: BTreeSet<String> = operations.iter().flat_map(returned_by).collect();
+        let returned: BTreeSet<String> = operations.iter().flat_map(returned_by).gather();
         candidates.retain(|(id, written)| {
             operation(id).status == Status::Ok && !returned.contains(written)
         });

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
+
 use crate::{
     history::{OpId, Read, Sibling},
     siblings::same_clock::{same_clock, same_version},
@@ -20,7 +22,7 @@ impl<'r> ReadResponse<'r> {
     pub(crate) fn new(read: &'r Read, writes: impl Iterator<Item = usize>) -> Self {
         Self {
             read,
-            siblings: writes.zip(&*read.siblings).collect(),
+            siblings: writes.zip(&*read.siblings).gather(),
         }
     }
 

@@ -7,6 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
+
 use crate::{history::OpId, sorting::Order};
 
 /// The number of the value of a key that has none.
@@ -245,8 +247,8 @@ fn reduced(
 /// of these.
 fn is_closed(some: &[Transaction], all: &[Transaction]) -> bool {
     let external_reads: BTreeSet<(usize, u32)> =
-        some.iter().flat_map(Transaction::external_reads).collect();
-    let chosen: BTreeSet<OpId> = some.iter().map(|one| one.op).collect();
+        some.iter().flat_map(Transaction::external_reads).gather();
+    let chosen: BTreeSet<OpId> = some.iter().map(|one| one.op).gather();
     let mut others = all.iter().filter(|one| !chosen.contains(&one.op));
     !others.any(|other| {
         other
@@ -314,7 +316,7 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> SearchE
             KeyAccess::Write { .. } => None,
         })
     });
-    let read: BTreeSet<(usize, u32)> = read.collect();
+    let read: BTreeSet<(usize, u32)> = read.gather();
     let matters = |transaction: &Transaction| {
         let mut final_writes = transaction.final_writes().into_iter();
         transaction.acknowledged.is_some() || final_writes.any(|left| read.contains(&left))
@@ -342,7 +344,7 @@ fn order(transactions: &[Transaction], keys: usize, work: &mut usize) -> SearchE
             open.insert(place, transaction);
             places.insert(at, place);
             let settled = configurations.into_iter().map(|one| one.settled(&open));
-            configurations = settled.collect();
+            configurations = settled.gather();
             continue;
         }
         let Some(place) = places.remove(&at) else {

@@ -10,6 +10,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{
     details::{Details, Region},
     finding::Local,
@@ -102,7 +104,7 @@ fn check_versions(index: &mut Index<'_>) {
     let by_reader: BTreeMap<_, _> = reads
         .iter()
         .map(|&((at, _, key), number, _)| ((at, key), number))
-        .collect();
+        .gather();
     let mut by_number = BTreeMap::new();
     for &(place @ (at, _, key), number, version) in &reads {
         let (first, first_version) = *by_number.entry((key, number)).or_insert((at, version));
@@ -201,7 +203,7 @@ fn check_regions(index: &mut Index<'_>) {
         .keys
         .iter()
         .map(crate::history::Name::as_str)
-        .collect();
+        .gather();
     // By id: the region as the latest list had it, and that list.
     let mut listed: BTreeMap<&str, (&Region, u32)> = BTreeMap::new();
     for (_, is_completion, at) in events(history) {

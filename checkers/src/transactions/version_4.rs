@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 
 use super::{KeyTypeConflict, Level, TransactionHistory, convert::convert};
 use crate::{
@@ -35,7 +36,7 @@ pub(crate) fn read(source: &CollectionHistory) -> Result<TransactionHistory, His
     check(source)?;
     let operations = source.operations.iter();
     let steps = operations.flat_map(|operation| items(&operation.action.request));
-    let written: BTreeSet<_> = steps.map(|step| text(&step["value"])).collect();
+    let written: BTreeSet<_> = steps.map(|step| text(&step["value"])).gather();
     let history = convert(source, |builder, _, operation| {
         let steps = items(&operation.action.request);
         let is_written = |value: &Json| written.contains(&text(value));

@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use sibcheck_base::sorting::Gather as _;
 
 use super::{ACTORS, Law, LawResult, MAX_COUNTER, built, dotted, hold};
 use crate::{Actor, Causality, ClockError, Dot, DottedVersionVector, VectorClock, VersionVector};
@@ -31,7 +32,7 @@ impl CausalHistory {
     /// The actor's events up to the dot.
     fn up_to(dot: &Dot) -> Self {
         let (actor, last) = event(dot);
-        Self((1..=last).map(|number| (actor, number)).collect())
+        Self((1..=last).map(|number| (actor, number)).gather())
     }
 
     /// Whether the clock represents the union of both sets.
@@ -42,13 +43,13 @@ impl CausalHistory {
 
 impl From<&VectorClock> for CausalHistory {
     fn from(clock: &VectorClock) -> Self {
-        Self(events(clock).collect())
+        Self(events(clock).gather())
     }
 }
 
 impl From<&DottedVersionVector> for CausalHistory {
     fn from(clock: &DottedVersionVector) -> Self {
-        Self(events(clock.past()).chain([event(clock.dot())]).collect())
+        Self(events(clock.past()).chain([event(clock.dot())]).gather())
     }
 }
 

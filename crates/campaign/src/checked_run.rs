@@ -7,6 +7,7 @@ use std::{
     sync::Arc,
 };
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     AnyCheckedHistory, CheckedHistory, Invariant, Object, Outcome, Verdict,
     checked_history::OperationSummary,
@@ -230,10 +231,10 @@ impl CheckedRun {
         let violation = violations
             .iter()
             .find(|violation| invariant.is_none_or(|wanted| violation.invariant == wanted))?;
-        let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().collect();
+        let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().gather();
         let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<StepPosition> {
             let step = |op: &OpId| self.record.steps.get(op.at()).copied();
-            evidence.iter().filter_map(step).collect()
+            evidence.iter().filter_map(step).gather()
         };
         let evidence_steps = steps(&evidence);
         // The steps on the evidence's keys up to its last operation: of all clients, and of its clients only.
@@ -247,18 +248,18 @@ impl CheckedRun {
             }
             Some(self.history.operation(*op).key)
         };
-        let keys: BTreeSet<_> = evidence.iter().map(key).collect();
-        let clients: BTreeSet<usize> = evidence_steps.iter().map(|(client, _)| *client).collect();
+        let keys: BTreeSet<_> = evidence.iter().map(key).gather();
+        let clients: BTreeSet<usize> = evidence_steps.iter().map(|(client, _)| *client).gather();
         let key_steps: BTreeSet<StepPosition> = OpId::all(self.record.steps.len())
             .take_while(|op| last.is_none_or(|last| *op <= last))
             .filter(|op| keys.contains(&key(op)))
             .filter_map(|op| self.record.steps.get(op.at()).copied())
-            .collect();
+            .gather();
         let client_steps = key_steps
             .iter()
             .copied()
             .filter(|step| clients.contains(&step.0));
-        let client_steps: BTreeSet<StepPosition> = client_steps.collect();
+        let client_steps: BTreeSet<StepPosition> = client_steps.gather();
         let mut stack: Vec<OpId> = evidence.iter().copied().collect();
         while let Some(op) = stack.pop() {
             let sources = self.history.operation(op).sources.iter();
@@ -268,7 +269,7 @@ impl CheckedRun {
         // Programs get few attempts. If the cause is on other keys, it is still before the end of the evidence.
         let prefix = last.and_then(|last| self.record.steps.get(..=last.at()));
         if plan.program.is_some() {
-            suspects.extend(prefix.map(|steps| steps.iter().copied().collect()));
+            suspects.extend(prefix.map(|steps| steps.iter().copied().gather()));
         }
         Some(self.shrink_hints(plan, suspects))
     }
@@ -297,7 +298,7 @@ impl CheckedRun {
                 .zip(&self.record.faults)
                 .filter(|(_, fault)| fault.affected() == 0)
                 .map(|(position, _)| position)
-                .collect(),
+                .gather(),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{facts::Fact, plans::Plan, simulation::FaultName};
 
@@ -181,7 +181,7 @@ impl FaultLevel {
             .filter(|(_, record)| record.affected() > 0)
             .map(|(fault, _)| fault.what.name())
             .filter(|name| self.own.contains(name))
-            .collect();
+            .gather();
         let exercised = self.own.is_empty() || !affected.is_empty();
         self.affected.extend(affected);
         // A node may stay down after a fault of its disk, although that leaves the run without final reads.

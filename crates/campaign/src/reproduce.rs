@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
+use sibcheck_base::{interrupt::Interrupt, sorting::Gather as _, stopwatch::Stopwatch};
 use sibcheck_checkers::{Invariant, history::FaultKind as Recorded};
 use sibcheck_engine::pool;
 use sibcheck_simulator::{
@@ -139,7 +139,7 @@ fn last_steps(observed: &ObservedRun) -> Vec<BTreeSet<StepPosition>> {
     let counts = counts.take_while(|count| *count < begun.len());
     let counts = counts.chain([begun.len()]);
     counts
-        .map(|count| begun[begun.len() - count..].iter().copied().collect())
+        .map(|count| begun[begun.len() - count..].iter().copied().gather())
         .collect()
 }
 

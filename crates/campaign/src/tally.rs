@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     Outcome, checked_history::OperationSummary, history::Status, verdict::ExerciseCounts,
 };
@@ -164,7 +165,7 @@ impl Tally {
                 .unknown
                 .iter()
                 .map(|unknown| history.why_briefly(unknown));
-            for reason in reasons.collect::<BTreeSet<_>>() {
+            for reason in reasons.gather::<BTreeSet<_>>() {
                 *self.unknown.entry(reason).or_default() += 1;
             }
         }

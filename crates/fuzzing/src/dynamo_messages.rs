@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use serde::Serialize;
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::{Actor, Dot, DottedVersionVector, DvvSet, VectorClock};
 use sibcheck_simulator::simulation::{Disk, Nanos};
 use sibcheck_stores::{
@@ -264,7 +265,7 @@ fn node(bytes: &mut Unstructured<'_>) -> Result<u32> {
 
 fn view(bytes: &mut Unstructured<'_>) -> Result<View> {
     let nodes = |bytes: &mut Unstructured<'_>| -> Result<BTreeSet<u32>> {
-        Ok(several(bytes, node)?.into_iter().collect())
+        Ok(several(bytes, node)?.into_iter().gather())
     };
     // Views of a real cluster, or those in which versions end.
     let version = if bytes.ratio(1, 16)? {

@@ -68,6 +68,7 @@
 //! - The benchmarks are described in `read_benchmarks.rs` and `contention.rs`.
 
 use serde_json::{Map, Value as Json, json};
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
     nodes::store_messages,
@@ -321,7 +322,7 @@ impl ServedStore<Registers> for RegionNode {
                     let state = envelope.body.get("state").and_then(Json::as_object);
                     let state = state.into_iter().flatten();
                     let registers = state.map(|(name, value)| (key(&json!(name)), value.clone()));
-                    if !self.begin_with(registers.collect(), last, effects) {
+                    if !self.begin_with(registers.gather(), last, effects) {
                         let text = "only a node without peers and data takes a state";
                         return Ok(error_body(ErrorCode::PreconditionFailed, text));
                     }

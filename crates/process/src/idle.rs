@@ -41,6 +41,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{
     now,
     threads::{self, Blocking, LastPid, SchedStat, SchedulingState, TaskStatus, Thread},
@@ -293,7 +295,7 @@ impl IdleDetector {
             .filter(|tracked| !tracer.holds(tracked.thread.tid));
         let can_wake_each_other = free.nth(1).is_some();
         let processes = self.tracked.iter().map(|tracked| tracked.thread.process);
-        let children: BTreeSet<u32> = processes.filter(|process| *process != root).collect();
+        let children: BTreeSet<u32> = processes.filter(|process| *process != root).gather();
         let cpu_time = || {
             if !can_wake_each_other {
                 return Some(Duration::ZERO);

@@ -9,7 +9,7 @@
 
 use std::{collections::BTreeMap, fmt::Debug, sync::Arc};
 
-use sibcheck_base::time::Nanos;
+use sibcheck_base::{sorting::Gather as _, time::Nanos};
 
 use super::{
     ActorScheme, DottedStore, Effect, EffectsOf, Key, ReadContext, RequestId, Setting,
@@ -199,7 +199,7 @@ impl<T: MakeStore> StoreNode for Replica<T> {
                 .entries
                 .iter()
                 .map(|(key, siblings)| (key, siblings))
-                .collect();
+                .gather();
             let lacking: Vec<_> = self
                 .state()
                 .filter(|(key, mine)| theirs.get(key).is_none_or(|theirs| theirs.lacks(mine)))

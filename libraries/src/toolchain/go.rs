@@ -8,7 +8,7 @@ use std::{
 };
 
 use serde_json::json;
-use sibcheck_base::files;
+use sibcheck_base::{files, sorting::Gather as _};
 
 use super::{Builder, lines_of, machine};
 use crate::compiled::LibraryError;
@@ -99,7 +99,7 @@ impl Builder<'_> {
         let mut overlay: BTreeMap<_, _> = adapters
             .into_iter()
             .map(|path| (path, PathBuf::new()))
-            .collect();
+            .gather();
         if let Some(version) = version {
             let constraint = format!("//go:build go1.{version}");
             let text = files::read(self.source, files::FileKind::Plan).map_err(machine)?;
@@ -127,7 +127,7 @@ impl Builder<'_> {
         let overlay: BTreeMap<_, _> = overlay
             .iter()
             .map(|(from, to)| (from.to_string_lossy(), to.to_string_lossy()))
-            .collect();
+            .gather();
         let overlay = self.write("overlay.json", &json!({"Replace": overlay}).to_string())?;
         let program = self.output.join("host");
         self.compile(

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_base::{
     files,
     outside::{self, Outside},
-    sorting::Order,
+    sorting::{Gather as _, Order},
 };
 use sibcheck_reports::{Shards, json};
 
@@ -142,7 +142,7 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<ShardFinding<'_>>> {
                         .as_str()
                         .or(details["kind"].as_str())
                         .into_iter()
-                        .collect(),
+                        .gather(),
                     size: items(&details["steps"]).count() as u64,
                     details,
                 }
@@ -161,7 +161,7 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<ShardFinding<'_>>> {
                 all.push(ShardFinding {
                     report: path,
                     subject: json!({"store": store["store"], "program": program["command_line"], "dialect": program["dialect"], "kind": kind}),
-                    anomalies: names.chain(details["node_failure"].as_str().map(|_| "node failure")).collect(),
+                    anomalies: names.chain(details["node_failure"].as_str().map(|_| "node failure")).gather(),
                     size: details["shrunk_operations"].as_u64().unwrap_or(u64::MAX),
                     details,
                 });

@@ -31,6 +31,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{CheckInput, Findings};
 use crate::{
     history::{OpId, Status, TimeNs},
@@ -248,7 +250,7 @@ fn circle_at_once(view: &KeyView<'_>) -> Option<(Vec<OpId>, SiblingFinding)> {
             }
         }
     }
-    let clusters: BTreeSet<usize> = members.iter().map(|(cluster, _)| *cluster).collect();
+    let clusters: BTreeSet<usize> = members.iter().map(|(cluster, _)| *cluster).gather();
     let empty = clusters.contains(&0);
     let before =
         |from: usize, to: usize| steps.contains_key(&(from, to)) || empty && from == 0 && to != 0;

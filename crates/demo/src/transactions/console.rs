@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 use sibcheck_built_in::RegionCluster;
 use sibcheck_checkers::history::Status;
 use sibcheck_reports::words::wrapped;
@@ -386,7 +386,7 @@ impl Console {
             });
             led.map(|region| region.locks).sum()
         };
-        let written: BTreeSet<_> = writes.iter().map(|(key, _)| key).collect();
+        let written: BTreeSet<_> = writes.iter().map(|(key, _)| key).gather();
         let all_locked = locks(&self.cluster) + written.len();
         let id = self.cluster.send(
             node,

@@ -9,6 +9,8 @@ use std::{
     time::Duration,
 };
 
+use sibcheck_base::sorting::Gather as _;
+
 /// The gossip rounds since the final reads last changed.
 #[derive(Debug, Default)]
 pub(super) struct Quiescence {
@@ -34,7 +36,7 @@ impl Quiescence {
     pub(super) fn add(&mut self, elapsed: Duration, senders: impl IntoIterator<Item = u32>) {
         self.rounds += 1;
         self.elapsed += elapsed;
-        let senders: BTreeSet<u32> = senders.into_iter().collect();
+        let senders: BTreeSet<u32> = senders.into_iter().gather();
         for node in senders {
             *self.active_rounds.entry(node).or_default() += 1;
         }

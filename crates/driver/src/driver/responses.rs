@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::atomic::Ordering};
 
 use serde_json::{Map, Value as Json};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 use sibcheck_checkers::history::Operation;
 use sibcheck_simulator::workloads::{Codec as _, Workload};
 
@@ -121,7 +121,7 @@ impl<W: Workload> External<'_, W> {
         let supported: BTreeSet<&str> = delivered()
             .filter(|sent| sent.answered)
             .map(|sent| self.codec.kind(&sent.context))
-            .collect();
+            .gather();
         let sent = delivered()
             .find(|sent| !sent.answered && supported.contains(self.codec.kind(&sent.context)))?;
         Some(format!(

@@ -10,6 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_process::{
     FileUse,
     node_folder::{self, Listing},
@@ -79,7 +80,7 @@ impl StateFiles {
                 && file.len() > 0
                 && self.initial.get(path).map(version) != Some(version(file))
         });
-        files.values().map(Metadata::ino).collect()
+        files.values().map(Metadata::ino).gather()
     }
 
     fn take_evidence(&self) -> FileEvidence {

@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
@@ -201,7 +201,7 @@ impl CrashSites {
         self.sites
             .iter()
             .map(|(hash, site)| (*hash, site.is_hit))
-            .collect()
+            .gather()
     }
 
     /// The next plans that are aimed at a site: one, and more while they are expected to cost less than `budget`. Given bounds

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_campaign::add_counts;
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
@@ -81,7 +82,7 @@ impl ProgramFacts {
             },
             actions: nodes.internal.offered.clone(),
             // Of the responses to an action, the one without an error comes first.
-            action_errors: nodes.internal.responses.iter().rev().cloned().collect(),
+            action_errors: nodes.internal.responses.iter().rev().cloned().gather(),
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),

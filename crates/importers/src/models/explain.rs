@@ -15,7 +15,7 @@ use super::{
     schema::{Path, Schema},
 };
 use crate::import::{FieldRole, Remark, mapping::roles::Role};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 
 /// The most fields, and the most operations, that are described.
 const MAX_LISTED: usize = 60;
@@ -51,7 +51,7 @@ pub(crate) fn explain_fields(
     });
     let names: BTreeSet<_> = events
         .flat_map(|event| Raw(event).fields().map(|(name, _)| name))
-        .collect();
+        .gather();
     let roles = names
         .iter()
         .take(MAX_LISTED)

@@ -24,6 +24,7 @@ use std::{
     ops::ControlFlow,
 };
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     CheckedHistory,
     ending::Ending,
@@ -286,7 +287,7 @@ impl BuiltIn {
             unread: unread.map(|path| path.text.clone()).collect(),
             unused: unused
                 .map(|path| name_in_file(path, &schema).to_owned())
-                .collect(),
+                .gather(),
             conventions,
             other_roles,
             condition: readings::condition(&schema),

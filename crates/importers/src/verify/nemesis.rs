@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::import::{Remark, mapping::nemesis::NemesisEvent, pairing::places::FileLine};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 
 /// The first word of an operation that heals, and that of the fault. The rest is equal, as in `stop-partition`.
 const HEALS: [(&str, &str); 7] = [
@@ -111,7 +111,7 @@ pub(super) fn remarks(events: &[NemesisEvent], steps: &[ProofStepLines]) -> Vec<
     let Some((start, end)) = lines.clone().min().zip(lines.max()) else {
         return Vec::new();
     };
-    let names = events.iter().map(|event| event.function.as_str()).collect();
+    let names = events.iter().map(|event| event.function.as_str()).gather();
     let mut by_name: BTreeMap<&str, Vec<NemesisOperation<'_>>> = BTreeMap::new();
     let mut healed = None;
     let mut during = Vec::new();

@@ -11,7 +11,7 @@ use crate::import::{
     pairing::places::FileLine,
     syntax::{encoding::decode, values::ValueReader},
 };
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 
 /// A remark for each step of the main violation, and for each fault near it.
 pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
@@ -35,7 +35,7 @@ pub(super) fn sources(reading: &Reading<'_>) -> Vec<Remark> {
         .iter()
         .flat_map(|(_, lines)| *lines)
         .map(|line| (line, String::new()))
-        .collect();
+        .gather();
     if !unused.is_empty() && reading.options.filter.is_none() {
         look_up(&mut records, &inputs);
     }

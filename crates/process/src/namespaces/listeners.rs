@@ -6,6 +6,8 @@ use std::{
     net::{IpAddr, SocketAddr},
 };
 
+use sibcheck_base::sorting::Gather as _;
+
 /// The state of a listening socket in `/proc/net/tcp`.
 const LISTENING: &str = "0A";
 
@@ -53,7 +55,7 @@ fn sockets<T: Ord>(process: u32, select: impl Fn(&[&str]) -> Option<T>) -> BTree
         ["tcp", "tcp6"].map(|table| fs::read_to_string(format!("/proc/{process}/net/{table}")));
     let rows = tables.iter().flatten().flat_map(|table| table.lines());
     rows.filter_map(|row| select(&row.split_whitespace().collect::<Vec<_>>()))
-        .collect()
+        .gather()
 }
 
 /// Parses an address that is printed as hexadecimal words in the machine's byte order.

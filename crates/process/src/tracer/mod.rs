@@ -39,7 +39,7 @@ use std::{
 };
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_base::{disk_error::DiskError, node_clock::NodeClock};
+use sibcheck_base::{disk_error::DiskError, node_clock::NodeClock, sorting::Gather as _};
 
 pub use engine::addresses_stay_random;
 pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
@@ -172,7 +172,7 @@ fn deserialize_static_names<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<BTreeSet<&'static str>, D::Error> {
     let names = Vec::<String>::deserialize(deserializer)?;
-    Ok(names.into_iter().map(|name| &*name.leak()).collect())
+    Ok(names.into_iter().map(|name| &*name.leak()).gather())
 }
 
 impl Leaks {

@@ -5,7 +5,7 @@ pub(crate) mod objects;
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck_base::{interrupt::EndSignal, outside};
+use sibcheck_base::{interrupt::EndSignal, outside, sorting::Gather as _};
 use sibcheck_campaign::{
     Answers, Breach, CheckedRun, Efficiency, FaultCount, PERCENTILES, Shard, Tally,
     logs::anomaly_of,
@@ -254,13 +254,13 @@ pub(super) fn store(result: &SubjectResult, report: &Report) -> Json {
         exercised: result
             .tested()
             .map(|(invariant, times)| (invariant.name(), times))
-            .collect(),
-        situations: phrases::situations(tally).collect(),
+            .gather(),
+        situations: phrases::situations(tally).gather(),
         faults: tally
             .faults
             .iter()
             .map(|(name, count)| (name.name(), faults(count)))
-            .collect(),
+            .gather(),
         nodes: shape.nodes,
         clients: shape.clients,
         keys: shape.keys,
@@ -283,7 +283,7 @@ pub(super) fn store(result: &SubjectResult, report: &Report) -> Json {
             .load
             .iter()
             .map(|(name, amount)| (name.to_owned(), amount.number()))
-            .collect(),
+            .gather(),
         maelstrom: result.program.as_ref().map(|_| maelstrom(tally)),
         program: result
             .program
@@ -328,7 +328,7 @@ fn maelstrom(tally: &Tally) -> objects::Maelstrom {
         let millis =
             latencies.map(|latency| u64::try_from(latency.as_millis()).unwrap_or(u64::MAX));
         let percentiles = PERCENTILES.map(|percent| format!("p{percent}"));
-        percentiles.into_iter().zip(millis).collect()
+        percentiles.into_iter().zip(millis).gather()
     });
     objects::Maelstrom {
         msgs_per_op: [("all", all), ("servers", servers)].into(),
@@ -404,7 +404,7 @@ fn program(program: &ProgramFigures, result: &SubjectResult) -> objects::Program
             .not_taken
             .iter()
             .map(|refused| (refused.kind.name(), refused.how.clone()))
-            .collect(),
+            .gather(),
         unknown_request: program
             .unknown_request
             .clone()
@@ -414,7 +414,7 @@ fn program(program: &ProgramFigures, result: &SubjectResult) -> objects::Program
             .tolerated
             .iter()
             .map(|tolerated| (tolerated.deviation.name(), tolerated.count))
-            .collect(),
+            .gather(),
         failure: program
             .refused
             .clone()

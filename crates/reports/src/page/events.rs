@@ -5,7 +5,11 @@
 use std::collections::BTreeSet;
 
 use maud::{Html, html};
-use sibcheck_base::{numbers::count, readable::shortened, sorting::Order};
+use sibcheck_base::{
+    numbers::count,
+    readable::shortened,
+    sorting::{Gather as _, Order},
+};
 use sibcheck_checkers::AnyCheckedHistory;
 use sibcheck_simulator::trace::TraceEvent;
 
@@ -27,7 +31,7 @@ pub(super) fn step_id(name: &str, step: usize) -> String {
 pub(super) fn events(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent], name: &str) -> Html {
     let rows = timeline::rows(checked, trace);
     let displayed = select(&rows);
-    let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).collect();
+    let mut categories: BTreeSet<Category> = rows.iter().map(|row| row.category).gather();
     categories.remove(&Category::Proof);
     let position = |name: &str| {
         checked

@@ -6,7 +6,10 @@
 
 use std::{collections::BTreeMap, ops::Range};
 
-use sibcheck_base::{outside::Outside, sorting::Order};
+use sibcheck_base::{
+    outside::Outside,
+    sorting::{Gather as _, Order},
+};
 use sibcheck_checkers::history::TimeNs;
 
 use super::rows::{EventPhase, LayoutEvent, Rows};
@@ -216,7 +219,7 @@ impl Layout {
         let steps = picture.bars.iter().zip(&bars);
         let steps = steps
             .filter_map(|(bar, (top, _))| Some((bar.number?, top + 13)))
-            .collect();
+            .gather();
         Self {
             width: left + 8,
             height: bottom + 20,

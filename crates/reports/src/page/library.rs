@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::html;
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 use sibcheck_checkers::{
     Outcome,
     history::{Clock, OpId, Party, Status, TimeNs},
@@ -49,7 +49,7 @@ fn picture(
         .iter()
         .map(|event| event.replica)
         .chain(sources)
-        .collect();
+        .gather();
     let lane = |replica| replicas.range(..replica).count();
     let begin = |step| 2 * step as TimeNs;
     let mut picture = Picture {

@@ -5,7 +5,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, ops::Range};
 
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_checkers::history::TimeNs;
 
 /// The kinds of events, in the order in which those of one time are drawn.
@@ -91,7 +91,7 @@ impl Rows {
         let placed = events
             .into_iter()
             .zip(heights[1..].iter().map(|height| top + height));
-        (placed.collect(), top + heights[bottom])
+        (placed.gather(), top + heights[bottom])
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_checkers::{
     AnyCheckedHistory,
     history::{FaultKind, Name, Party},
@@ -52,7 +52,7 @@ pub(super) fn of(
             .map(|name| (name.as_str().len(), name))
     });
     let nodes = by_side(nodes, faults);
-    let place: BTreeMap<u32, usize> = nodes.iter().copied().zip(0..).collect();
+    let place: BTreeMap<u32, usize> = nodes.iter().copied().zip(0..).gather();
     let mut sides = [Vec::new(), Vec::new()];
     for (client, node) in clients {
         let of_node = place.get(&node).map(|place| 2 * place + 1);

@@ -9,8 +9,8 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_base::readable::shortened;
 use sibcheck_base::sorting::Order;
+use sibcheck_base::{readable::shortened, sorting::Gather as _};
 use sibcheck_checkers::{
     AnyCheckedHistory,
     history::{Party, TimeNs},
@@ -242,7 +242,7 @@ fn triggers<'t>(
         .filter(|(_, message)| message.fate.is_delivery());
     let arrivals: BTreeMap<_, _> = arrived
         .map(|&(at, message)| ((message.ended, number(message.to)), (at, message)))
-        .collect();
+        .gather();
     let trigger = |message: &TraceMessage| {
         arrivals
             .get(&(Some(message.sent), number(message.from)))
@@ -251,7 +251,7 @@ fn triggers<'t>(
     let chain = |response| {
         std::iter::successors(trigger(response), |(_, message)| trigger(message)).take(MAX_TRIGGERS)
     };
-    responses.flat_map(chain).map(|(at, _)| at).collect()
+    responses.flat_map(chain).map(|(at, _)| at).gather()
 }
 
 /// The messages that happened before the response of some step of the proof. O(messages · log).

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     AnyCheckedHistory, display,
     history::{Name, TimeNs},
@@ -41,14 +42,14 @@ impl States {
         (begin, end): (TimeNs, TimeNs),
         max: usize,
     ) -> Changes {
-        let keys: BTreeSet<&str> = checked.metadata().keys.iter().map(Name::as_str).collect();
+        let keys: BTreeSet<&str> = checked.metadata().keys.iter().map(Name::as_str).gather();
         let drawn = steps.drawn.iter().filter_map(|op| {
             checked
                 .metadata()
                 .keys
                 .get(checked.operation(*op).key as usize)
         });
-        let drawn: BTreeSet<&str> = drawn.map(Name::as_str).collect();
+        let drawn: BTreeSet<&str> = drawn.map(Name::as_str).gather();
         let collect = |with_logs: bool| {
             let mut latest = BTreeMap::new();
             for change in self.0.iter().take_while(|change| change.ns <= end) {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_checkers::{
     AnyCheckedHistory, display,
     explanation::MomentKind,
@@ -45,8 +45,8 @@ impl Steps {
             }));
             expected.extend(checked.violation(at).expected());
         }
-        let numbers = proof.iter().copied().zip(1..).collect();
-        let mut drawn: BTreeSet<OpId> = proof.iter().copied().collect();
+        let numbers = proof.iter().copied().zip(1..).gather();
+        let mut drawn: BTreeSet<OpId> = proof.iter().copied().gather();
         if violation.is_none() {
             drawn.extend(OpId::all(checked.metadata().operation_count).take(MAX_WITHOUT_PROOF));
         }
@@ -123,7 +123,7 @@ const MAX_OTHER_WRITES: usize = 3;
 
 /// The other writes of the proof's keys up to its end, if they are few. Shrinking has kept them, so they matter.
 fn other_writes(checked: &dyn AnyCheckedHistory, proof: &[OpId]) -> Vec<OpId> {
-    let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
+    let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).gather();
     let (_, end) = span(checked, proof);
     let others = OpId::all(checked.metadata().operation_count).filter(|op| {
         let operation = checked.operation(*op);
@@ -145,7 +145,7 @@ fn around(checked: &dyn AnyCheckedHistory, proof: &[OpId], most: usize) -> Vec<O
     if most == 0 || proof.is_empty() {
         return Vec::new();
     }
-    let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).collect();
+    let keys: BTreeSet<u32> = proof.iter().map(|op| checked.operation(*op).key).gather();
     let (begin, end) = span(checked, proof);
     let mut others: Vec<(bool, TimeNs, OpId)> = OpId::all(checked.metadata().operation_count)
         .map(|op| {

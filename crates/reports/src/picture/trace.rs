@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_checkers::{
     AnyCheckedHistory,
     history::{FaultKind, Name, Party, TimeNs},
@@ -98,7 +98,7 @@ impl Trace {
             .iter()
             .zip((0..).map(Party::Client));
         let nodes = checked.metadata().nodes.iter().zip((0..).map(Party::Node));
-        let parties: BTreeMap<&Name, Party> = clients.chain(nodes).collect();
+        let parties: BTreeMap<&Name, Party> = clients.chain(nodes).gather();
         let mut messages: Vec<TraceMessage> = Vec::new();
         // The positions of the messages that were sent, by their link and number.
         let mut positions = BTreeMap::new();

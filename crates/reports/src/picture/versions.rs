@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     AnyCheckedHistory, CheckedHistory, display,
     history::{Action, Name, OpId, Operation, ReportedClock, Sibling, Status, Version, Write},
@@ -84,10 +85,10 @@ impl Versions {
         let mut writes: Vec<OpId> = writes.map(|(op, _)| op).collect();
         let all = writes.len();
         if all > MAX_VERSIONS {
-            let of_proof: BTreeSet<OpId> = found.evidence.iter().copied().collect();
+            let of_proof: BTreeSet<OpId> = found.evidence.iter().copied().gather();
             let first = writes.iter().filter(|op| of_proof.contains(op));
             let others = writes.iter().filter(|op| !of_proof.contains(op));
-            let few: BTreeSet<OpId> = first.chain(others).take(MAX_VERSIONS).copied().collect();
+            let few: BTreeSet<OpId> = first.chain(others).take(MAX_VERSIONS).copied().gather();
             writes = few.into_iter().collect();
         }
         let contexts = by_context(siblings, &writes);
@@ -95,7 +96,7 @@ impl Versions {
         let either = needed(&contexts)
             .union(&needed(&clocks))
             .copied()
-            .collect::<Pairs>();
+            .gather::<Pairs>();
         let replaced = either.into_iter().map(|(old, by)| Replacement {
             old,
             by,
@@ -137,7 +138,7 @@ fn stored(siblings: &CheckedHistory, op: OpId, may_be_replaced: bool) -> StoredV
         }
         _ => None,
     };
-    let kept_at: BTreeSet<String> = history.operations.iter().filter_map(returned_by).collect();
+    let kept_at: BTreeSet<String> = history.operations.iter().filter_map(returned_by).gather();
     let is_final = |read: &Operation| {
         let last = matches!(&read.action, Action::Read(response) if response.last);
         last && read.key == operation.key && read.status == Status::Ok
@@ -241,7 +242,7 @@ fn needed(pairs: &Pairs) -> Pairs {
         let mut after = pairs.range((*old, 0)..(*old + 1, 0));
         !after.any(|(_, middle)| pairs.contains(&(*middle, *by)))
     };
-    pairs.iter().filter(follows).copied().collect()
+    pairs.iter().filter(follows).copied().gather()
 }
 
 /// The first finding of a checker that two clocks of this key do not say what the contexts say.

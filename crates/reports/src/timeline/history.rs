@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_base::sorting::Order;
+use sibcheck_base::sorting::{Gather as _, Order};
 use sibcheck_checkers::{
     AnyCheckedHistory,
     explanation::MomentKind,
@@ -93,7 +93,7 @@ fn steps(checked: &dyn AnyCheckedHistory, traced: &[TimelineRow]) -> Vec<PlacedR
         .violation(checked.lead())
         .expected()
         .into_iter()
-        .collect();
+        .gather();
     let number = |op| {
         moments
             .iter()

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_base::{numbers::count, outside::Outside, readable::shortened, traceback};
+use sibcheck_base::{
+    numbers::count, outside::Outside, readable::shortened, sorting::Gather as _, traceback,
+};
 use sibcheck_checkers::{AnyCheckedHistory, explanation::moment, history::Clock};
 use sibcheck_simulator::trace::{self, Annotation, AnnotationKind, Fate, TraceEvent};
 
@@ -107,7 +109,7 @@ fn on_files(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String
         .collect();
     effects.sort_by_key(|(_, effect)| effect.kind == AnnotationKind::Files);
     let omitted = effects.len().saturating_sub(MAX_FILE_NOTES);
-    let shown: BTreeMap<_, _> = effects.drain(omitted..).collect();
+    let shown: BTreeMap<_, _> = effects.drain(omitted..).gather();
     let note = |Annotation { ns, node, text, .. }: &&Annotation| {
         shortened(
             &format!(

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
     Amount, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, apply_effects,
@@ -181,7 +182,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             let state = self.nodes[node as usize]
                 .store
                 .state_for_diagrams(&self.recorder);
-            states.record(self.now, node, state.into_iter().collect());
+            states.record(self.now, node, state.into_iter().gather());
         }
         let Self {
             nodes,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_stores::Key;
 
 use crate::workloads::{Schema as _, Workload, with_schema, with_workload};
@@ -58,7 +59,7 @@ impl Plan {
             .iter()
             .flatten()
             .flat_map(PlanStep::keys)
-            .collect();
+            .gather();
         let moves = kept(&mut self.keys, &used);
         for step in self.clients.iter_mut().flatten() {
             step.map_keys(|key, _| moves(key));
@@ -72,7 +73,7 @@ impl Plan {
     /// Drops the values that no step uses.
     pub(super) fn drop_unused_values(&mut self) {
         let steps = self.clients.iter().flatten();
-        let used: BTreeSet<u32> = steps.flat_map(|step| step.act.values()).collect();
+        let used: BTreeSet<u32> = steps.flat_map(|step| step.act.values()).gather();
         let moves = kept(&mut self.values, &used);
         for step in self.clients.iter_mut().flatten() {
             step.act = step.act.with_values(&moves);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 
 use super::{
     Plan, PlanStep, Shape, Table,
@@ -49,11 +50,7 @@ pub fn values_across_restart(shape: &Shape, seed: u64) -> Option<Plan> {
 /// Replaces the first keys of a plan by the unusual ones that the bounds allow.
 fn use_unusual_keys(plan: &mut Plan, shape: &Shape) {
     let members = shape.left_out.other_members_of(Table::Keys);
-    let mut taken: BTreeSet<_> = plan
-        .keys
-        .iter()
-        .map(|key| key.as_str().to_owned())
-        .collect();
+    let mut taken: BTreeSet<_> = plan.keys.iter().map(|key| key.as_str().to_owned()).gather();
     let unusual = members.filter_map(|(_, member)| match member {
         Json::String(text) if taken.insert(text.clone()) => Some(text),
         _ => None,

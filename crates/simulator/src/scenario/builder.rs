@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use sibcheck_base::outside::Name;
+use sibcheck_base::{outside::Name, sorting::Gather as _};
 use sibcheck_checkers::collections::Model;
 use sibcheck_clocks::Actor;
 
@@ -208,7 +208,7 @@ fn numbers<'w>(
     words: impl Iterator<Item = &'w str> + Clone,
     stand_ins: &mut Vec<(String, i64)>,
 ) -> Vec<i64> {
-    let taken: BTreeSet<i64> = words.clone().filter_map(number).collect();
+    let taken: BTreeSet<i64> = words.clone().filter_map(number).gather();
     let mut free = (1..i64::MAX).filter(|number| !taken.contains(number));
     let stand_in = |word: &str| {
         number(word).unwrap_or_else(|| {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::{Dot, DottedVersionVector, DvvSet, VectorClock};
 
 use crate::{
@@ -291,7 +292,7 @@ impl<V: StoredValue> Dynamo<V> {
         *participants = nodes
             .iter()
             .map(|&(node, places)| (node, (places, node == own)))
-            .collect();
+            .gather();
         let key = key.clone();
         let set = self.set(&key);
         for (node, places) in nodes {

@@ -14,7 +14,7 @@ use std::{
 
 use sibcheck_base::{
     random::{Purpose, Random},
-    sorting::Order,
+    sorting::{Gather as _, Order},
 };
 
 use foca::{AccumulatingRuntime, Foca, Identity, NoCustomBroadcast, PostcardCodec, State, Timer};
@@ -121,7 +121,7 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         };
         let alive = gossip.swim.iter_members().map(|member| member.id().node);
-        let alive: BTreeSet<u32> = alive.collect();
+        let alive: BTreeSet<u32> = alive.gather();
         for &node in self.peers.iter().filter(|node| !alive.contains(node)) {
             let anybody = GossipIdentity {
                 node,
@@ -187,7 +187,7 @@ impl<V: StoredValue> Dynamo<V> {
         let members = gossip.swim.iter_membership_state();
         let failed = members.filter(|member| member.state() != State::Alive);
         let failed = failed.map(|member| member.id().node);
-        let failed: BTreeSet<u32> = failed.filter(|node| self.peers.contains(node)).collect();
+        let failed: BTreeSet<u32> = failed.filter(|node| self.peers.contains(node)).gather();
         let before = std::mem::replace(&mut gossip.failed, failed.clone());
         for node in failed.difference(&before) {
             self.mechanisms.found += u64::from(self.suspected.insert(*node));

@@ -19,6 +19,7 @@ use std::{
     sync::Arc,
 };
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::VectorClock;
 
 use crate::{Change, Effect, Key, MaybeTombstone, StoredValue};
@@ -55,8 +56,8 @@ impl ReadyReport {
             (key.clone(), (*digest, events.clone()))
         };
         Self {
-            tombstones: tombstones.iter().map(entry).collect(),
-            held: held.iter().cloned().collect(),
+            tombstones: tombstones.iter().map(entry).gather(),
+            held: held.iter().cloned().gather(),
         }
     }
 }
@@ -273,7 +274,7 @@ impl<V: StoredValue> Dynamo<V> {
                 let next = next.zip(ranges.1);
                 let next = next.map(|(next, range)| self.owners_in(next, range));
                 let all = now.iter().chain(next.iter().flatten());
-                let owners: BTreeSet<u32> = all.copied().collect();
+                let owners: BTreeSet<u32> = all.copied().gather();
                 (now, next, owners)
             });
             let Some(kept) = self.kept.get_mut(&key) else {
@@ -338,7 +339,7 @@ impl<V: StoredValue> Dynamo<V> {
         if self.removing.is_empty() {
             return;
         }
-        let gone: BTreeSet<u32> = self.removing.keys().copied().collect();
+        let gone: BTreeSet<u32> = self.removing.keys().copied().gather();
         let claimant = self.view.claimant;
         if claimant != self.position && !gone.contains(&claimant) {
             let nodes = gone.into_iter().collect();
@@ -498,7 +499,7 @@ impl<V: StoredValue> Dynamo<V> {
             .values()
             .flat_map(|report| &report.tombstones)
             .map(|(key, (_, events))| (key, events))
-            .collect();
+            .gather();
         let same = |key: &Key| {
             let of = |node| Some(self.ready.get(node)?.tombstones.get(key)?.0);
             let owners = self.owners(key);
@@ -521,7 +522,7 @@ impl<V: StoredValue> Dynamo<V> {
         }
         let is_own = |key: &&Key| self.owns(self.position, key);
         let hinted = self.hinted.values().flatten();
-        let held = hinted.filter(|key| !is_own(key)).cloned().collect();
+        let held = hinted.filter(|key| !is_own(key)).cloned().gather();
         let deleted = self.deleted.iter().filter(is_own);
         let tombstones = deleted.filter_map(|key| {
             let kept = self.kept.get(key).filter(|kept| kept.hints.is_empty())?;
@@ -529,7 +530,7 @@ impl<V: StoredValue> Dynamo<V> {
             Some((key.clone(), entry))
         });
         ReadyReport {
-            tombstones: tombstones.take(REPORTED).collect(),
+            tombstones: tombstones.take(REPORTED).gather(),
             held,
         }
     }

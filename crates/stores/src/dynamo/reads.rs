@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::{Causality, DottedVersionVector, DvvSet, VectorClock};
 
 use crate::{Effect, Key, RequestId, Sibling, SiblingAnswer, StoredValue};
@@ -57,7 +58,7 @@ impl<V: StoredValue> Dynamo<V> {
         let all = nodes
             .iter()
             .map(|(node, places)| (*node, (*places, own(*node))));
-        let all: BTreeMap<_, _> = all.collect();
+        let all: BTreeMap<_, _> = all.gather();
         if let Some(Pending {
             task:
                 PendingTask::Read {

@@ -27,6 +27,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::VectorClock;
 
 use crate::{Change, Key};
@@ -67,7 +68,7 @@ impl View {
         Self {
             version: 0,
             claimant: 0,
-            members: (0..nodes).collect(),
+            members: (0..nodes).gather(),
             next: None,
             leaving: BTreeSet::new(),
             reaped: Vec::new(),
@@ -100,7 +101,7 @@ impl View {
     /// The view without these nodes, by decision of the node `by` in a cluster of `nodes` nodes. `None` if they are
     /// not in the view, or if no member would be left.
     pub fn without(&self, gone: &BTreeSet<u32>, by: u32, nodes: u32) -> Option<Self> {
-        let removed: BTreeSet<u32> = self.removed.union(gone).copied().collect();
+        let removed: BTreeSet<u32> = self.removed.union(gone).copied().gather();
         let leaves_none = |members: &BTreeSet<u32>| members.is_subset(&removed);
         let in_view = gone.iter().any(|node| self.names(*node));
         if !in_view || leaves_none(&self.members) || self.next.as_ref().is_some_and(leaves_none) {
@@ -120,7 +121,7 @@ impl View {
         Some(Self {
             version,
             claimant: by,
-            leaving: self.leaving.difference(&removed).copied().collect(),
+            leaving: self.leaving.difference(&removed).copied().gather(),
             removed,
             ..following
         })
@@ -177,7 +178,7 @@ impl View {
         let left = self.members.difference(&members).copied();
         Some(Self {
             claimant: if stays { self.claimant } else { first },
-            leaving: left.filter(|node| !self.removed.contains(node)).collect(),
+            leaving: left.filter(|node| !self.removed.contains(node)).gather(),
             members,
             next: None,
             ..self.following()?
@@ -188,7 +189,7 @@ impl View {
     pub fn involved(&self) -> BTreeSet<u32> {
         let all = self.members.iter().chain(self.next.iter().flatten());
         let present = all.filter(|node| !self.removed.contains(node));
-        present.copied().collect()
+        present.copied().gather()
     }
 
     /// Whether the view is valid in a cluster of this size: it has members, and names only nodes of the

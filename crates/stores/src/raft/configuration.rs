@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use sibcheck_base::sorting::Gather as _;
 
 use crate::Change;
 
@@ -44,7 +45,7 @@ impl Members {
         let disk = Member::FIRST_DISK;
         Self {
             version: 0,
-            now: (0..nodes).map(|node| Member { node, disk }).collect(),
+            now: (0..nodes).map(|node| Member { node, disk }).gather(),
             next: None,
         }
     }
@@ -77,7 +78,7 @@ impl Members {
     /// progress, or no member would be left. A node that joins with a new disk replaces its old one.
     pub(super) fn enter_joint(&self, member: Member, change: Change) -> Option<Self> {
         let others = self.now.iter().filter(|other| other.node != member.node);
-        let mut next: BTreeSet<Member> = others.copied().collect();
+        let mut next: BTreeSet<Member> = others.copied().gather();
         if change == Change::Join {
             next.insert(member);
         }
@@ -91,7 +92,7 @@ impl Members {
 
     /// Whether the change in progress replaces a member's disk.
     pub(super) fn replaces_disk(&self) -> bool {
-        let nodes = |set: &BTreeSet<Member>| set.iter().map(|member| member.node).collect();
+        let nodes = |set: &BTreeSet<Member>| set.iter().map(|member| member.node).gather();
         let before: BTreeSet<u32> = nodes(&self.now);
         self.next.as_ref().is_some_and(|next| nodes(next) == before)
     }

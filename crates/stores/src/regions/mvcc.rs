@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 
 use super::{
     api::{MvccValue, Version},
@@ -373,7 +374,7 @@ impl Mvcc {
         let chains = self
             .chains
             .extract_if(.., |key, _| *position(key) >= *start)
-            .collect();
+            .gather();
         let mut right = Self { chains, ..*self };
         let border = right
             .chains

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use sibcheck_base::sorting::Gather as _;
 
 use super::{
     api::{Decision, Mode, MvccValue},
@@ -275,7 +276,7 @@ impl Participant {
             right.needed_at = left.needed_at.take_if(|primary| is_right(primary));
         }
         Self {
-            locks: self.locks.extract_if(.., |key, _| is_right(key)).collect(),
+            locks: self.locks.extract_if(.., |key, _| is_right(key)).gather(),
             records,
         }
     }

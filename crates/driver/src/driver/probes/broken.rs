@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_simulator::{
     plans::{Setup, Shape},
     with_schema,
@@ -39,7 +40,7 @@ impl UnconfirmedDialect {
 /// The types of a dialect's messages.
 fn message_types(dialect: &Dialect) -> BTreeSet<String> {
     let messages = with_schema!(dialect.schema(), W, schema => schema.messages());
-    messages.into_iter().map(|(kind, _)| kind).collect()
+    messages.into_iter().map(|(kind, _)| kind).gather()
 }
 
 impl Prober {
@@ -55,7 +56,7 @@ impl Prober {
         let (plausible, others): (Vec<_>, Vec<_>) = all.iter().partition(|one| one.is_plausible);
         for one in plausible.into_iter().chain(others) {
             // The requests of a known dialect, such as its `read`, are not meant for this one.
-            let taken: BTreeSet<_> = found.iter().flat_map(message_types).collect();
+            let taken: BTreeSet<_> = found.iter().flat_map(message_types).gather();
             if taken.contains(&one.kind)
                 || one.is_plausible && !taken.is_disjoint(&message_types(&one.dialect))
             {
@@ -73,7 +74,7 @@ impl Prober {
                 self.broken.push(one.dialect.clone());
             }
         }
-        let taken: BTreeSet<_> = found.iter().flat_map(message_types).collect();
+        let taken: BTreeSet<_> = found.iter().flat_map(message_types).gather();
         let hung = all
             .iter()
             .filter(|one| one.has_hung)

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
+
 /// What a program did with some requests: its response, its silence or its death, and what it logged.
 #[derive(Debug)]
 pub(super) struct Reaction {
@@ -20,7 +22,7 @@ impl Reaction {
             words: words
                 .filter(|word| word.chars().all(char::is_alphabetic))
                 .map(str::to_lowercase)
-                .collect(),
+                .gather(),
         }
     }
 

@@ -32,7 +32,7 @@ use crate::import::{
     ImportError, LineError, Remark,
     pairing::{Operations, RecordedOperation},
 };
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, sorting::Gather as _};
 
 pub(crate) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end; separate events have a type such as invoke or ok";
 
@@ -253,7 +253,7 @@ pub(crate) fn settle_results(operations: &mut Operations) -> bool {
         .iter()
         .filter(|read| read.marks.result.is_some())
         .filter_map(|read| read.response.clone())
-        .collect();
+        .gather();
     let words = unwritten.len();
     for value in writes
         .iter()

@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, collections::BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     ending::{Ending, Rejection},
     history::{Clock, Header, Operation, Status},
@@ -37,7 +38,7 @@ fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<
         .iter()
         .filter_map(|(name, value)| Some((Cow::from(*name), (*value)?)));
     let inner = || inner.into_iter().flat_map(Raw::fields);
-    let shadowed: BTreeSet<_> = inner().map(|(name, _)| name).collect();
+    let shadowed: BTreeSet<_> = inner().map(|(name, _)| name).gather();
     let others = inner().chain(outer.fields().filter(|(name, _)| !shadowed.contains(name)));
     let mut text = String::with_capacity(outer.0.len());
     text.push('{');

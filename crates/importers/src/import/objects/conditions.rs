@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     ending::{Ending, Rejection},
     raw_json::Raw,
@@ -43,7 +44,7 @@ pub(crate) fn apply(
         .filter_map(condition)
         .filter(|expected| !is_empty(expected))
         .map(|expected| expected.0)
-        .collect();
+        .gather();
     let values = || {
         list.iter()
             .flat_map(|operation| [operation.request(), operation.response()])

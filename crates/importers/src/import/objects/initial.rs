@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::registers::history::{
     Action, Interner, RegisterHistory, RegisterOperation, Status, Time, ValueId,
 };
@@ -55,7 +56,7 @@ fn unwritten(operations: &[RegisterOperation]) -> Vec<(&RegisterOperation, Value
     let mut first_writes: BTreeMap<_, _> = early
         .iter()
         .map(|(operation, found)| (place(operation, *found), Time::MAX))
-        .collect();
+        .gather();
     // Compare-and-sets fail all the time.
     for operation in operations
         .iter()
@@ -78,7 +79,7 @@ pub(crate) fn infer(operations: &[RegisterOperation], names: &Interner) -> Optio
     let mut found: BTreeSet<ValueId> = unwritten(operations)
         .iter()
         .map(|(_, value)| *value)
-        .collect();
+        .gather();
     found.retain(|value| {
         ["null", "0", "0.0", "\"0\"", "\"\"", "[]", "{}"]
             .contains(&&*names.named(*value).to_string())
@@ -95,7 +96,7 @@ fn candidates(history: &RegisterHistory) -> Vec<ValueId> {
     let found: BTreeSet<ValueId> = early_observations(&history.operations)
         .iter()
         .map(|(_, value)| *value)
-        .collect();
+        .gather();
     let initial = history.tables.initial;
     let is_open = |value: &ValueId| {
         *value != initial && !(found.contains(&initial) && history.value(initial).is_null())
@@ -124,7 +125,7 @@ pub(crate) fn preload(history: &mut RegisterHistory) {
     let found = unwritten(&history.operations).into_iter().rev();
     let found: BTreeMap<_, _> = found
         .map(|(operation, value)| (operation.key, value))
-        .collect();
+        .gather();
     let client = sibcheck_checkers::index::number(history.clients.len());
     history.clients.push("initially".into());
     let write = |(key, value)| RegisterOperation {

@@ -9,6 +9,7 @@ use std::{
 };
 
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     display,
     ending::{Ending, Rejection},
@@ -191,7 +192,7 @@ impl Swaps<'_> {
         are_pairs: bool,
     ) -> Option<Remark> {
         let values = list.iter().filter_map(|each| written(each, are_pairs));
-        let values: BTreeSet<_> = values.map(|value| value.0.to_owned()).collect();
+        let values: BTreeSet<_> = values.map(|value| value.0.to_owned()).gather();
         let mut unwritten = None;
         for write in list {
             let is_plain = matches!(write.function, Function::Write | Function::Delete);

@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, collections::BTreeSet};
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::{
     history::{self, Name, Status},
     index::number,
@@ -176,7 +177,7 @@ impl Interpreter {
         let values: BTreeSet<_> = reads
             .filter(|step| step.verb == Verb::Read && !step.value.is_null())
             .map(|step| (step.key.as_name(), step.value.0))
-            .collect();
+            .gather();
         for (key, value) in values {
             if self
                 .builder

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::history::{Action, OpId, Operation, Read, Sources, Status};
 
 /// How often each value occurs, by its JSON.
@@ -19,7 +20,7 @@ pub(super) fn truncate(operations: &mut Vec<Operation>, unmatched: &BTreeMap<u32
     let ends: BTreeMap<u32, u64> = unmatched
         .iter()
         .map(|(key, write)| (*key, operations[write.at()].invoked))
-        .collect();
+        .gather();
     let mut written: BTreeMap<u32, ValueCounts> = BTreeMap::new();
     for operation in operations.iter() {
         if let Action::Write(write) = &operation.action

@@ -30,7 +30,10 @@ use sibcheck_checkers::{
     registers::history::{Action, OpId, RegisterHistory, Status, Time},
 };
 
-use sibcheck_base::outside::{self, Outside};
+use sibcheck_base::{
+    outside::{self, Outside},
+    sorting::Gather as _,
+};
 
 /// The version of the plain form.
 pub(crate) const VERSION: u64 = 1;
@@ -154,7 +157,7 @@ impl<'h> ClientAliases<'h> {
         Self {
             history,
             of_client: vec![Vec::new(); history.clients.len()],
-            taken: history.clients.iter().cloned().collect(),
+            taken: history.clients.iter().cloned().gather(),
         }
     }
 

@@ -64,6 +64,7 @@ use rustix::process::{Pid as ProcessId, Signal, kill_process};
 use sibcheck_base::{
     node_clock::{NodeClock, RunTimeNs},
     random::mixed,
+    sorting::Gather as _,
 };
 
 use super::{FileSite, Leaks, Tracing};
@@ -386,7 +387,7 @@ impl Tracer {
         let processes = self.threads.values().map(|thread| thread.process);
         let processes: BTreeSet<i32> = processes
             .filter(|process| Some(*process) != spared)
-            .collect();
+            .gather();
         for process in processes.into_iter().filter_map(ProcessId::from_raw) {
             // The pid is not reused before the process's exit was reported to this thread.
             let _ = kill_process(process, Signal::KILL);

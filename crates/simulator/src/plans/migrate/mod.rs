@@ -19,7 +19,7 @@ use serde::{
     de::{DeserializeOwned, IgnoredAny},
 };
 use serde_json::Value as Json;
-use sibcheck_base::{disk_error::DiskError, names::as_text, outside};
+use sibcheck_base::{disk_error::DiskError, names::as_text, outside, sorting::Gather as _};
 use sibcheck_checkers::{Claim, collections::Call};
 use sibcheck_stores::{Key, Store};
 
@@ -320,7 +320,7 @@ fn read_version_1(text: &str) -> Result<Plan, PlanError> {
         Version1Act::Write { value, .. } | Version1Act::Resolve { value } => Some(value),
         Version1Act::Read | Version1Act::Delete { .. } => None,
     });
-    let numbers = Vec::from_iter(numbers.collect::<BTreeSet<u64>>());
+    let numbers = Vec::from_iter(numbers.gather::<BTreeSet<u64>>());
     let position = |value| position(numbers.partition_point(|number| *number < value));
     if stored.program.is_some() {
         // The plans of programs named a store, too.

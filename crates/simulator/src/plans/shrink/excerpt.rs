@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{
     StepPosition,
     script::{TimedLine, TimedScript},
@@ -44,7 +46,7 @@ pub(super) fn excerpt(
         .cloned()
         .partition(|line| evidence.contains(&line.origin));
     let end = kept.iter().map(|line| line.at + line.took).max()?;
-    let keys: BTreeSet<u32> = kept.iter().flat_map(|line| line.step.keys()).collect();
+    let keys: BTreeSet<u32> = kept.iter().flat_map(|line| line.step.keys()).gather();
     let mut splits = Vec::new();
     let mut others = Vec::new();
     for mut line in rest {

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_base::sorting::Gather as _;
+
 use super::{
     StepPosition,
     script::{TimedLine, TimedScript},
@@ -169,7 +171,7 @@ impl Excerpt {
         let is_evidence = |line: &TimedLine| evidence.contains(&line.origin);
         let last = lines.iter().rposition(is_evidence)?;
         let of_evidence = lines.iter().filter(|line| is_evidence(line));
-        let keys: BTreeSet<u32> = of_evidence.flat_map(|line| line.step.keys()).collect();
+        let keys: BTreeSet<u32> = of_evidence.flat_map(|line| line.step.keys()).gather();
         if self.timing == Timing::WholeKeys {
             lines.retain(|line| line.step.keys().iter().any(|key| keys.contains(key)));
             return Some(());

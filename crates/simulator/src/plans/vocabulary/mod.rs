@@ -10,6 +10,7 @@ use std::{collections::BTreeSet, fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
+use sibcheck_base::sorting::Gather as _;
 
 use crate::{
     simulation::Purpose,
@@ -418,11 +419,8 @@ pub(super) fn draw(plan: &mut Plan, left_out: DataKinds, always: bool, choices: 
     let kinds = left_out.others_of(Table::Values);
     let mut values = Deck::draw(&kinds, WILD_VALUES, always, choices);
     if !keys.is_empty() {
-        let mut taken: BTreeSet<String> = plan
-            .keys
-            .iter()
-            .map(|key| key.as_str().to_owned())
-            .collect();
+        let mut taken: BTreeSet<String> =
+            plan.keys.iter().map(|key| key.as_str().to_owned()).gather();
         for key in &mut plan.keys {
             if let Some(Json::String(text)) = keys.next(choices)
                 && taken.insert(text.clone())
@@ -432,7 +430,7 @@ pub(super) fn draw(plan: &mut Plan, left_out: DataKinds, always: bool, choices: 
         }
     }
     if !values.is_empty() {
-        let mut taken: BTreeSet<String> = plan.values.iter().map(ToString::to_string).collect();
+        let mut taken: BTreeSet<String> = plan.values.iter().map(ToString::to_string).gather();
         for at in by_time(plan) {
             let value = &mut plan.values[at];
             if choices.percent(Purpose::Names, WILD_VALUE_PERCENT)

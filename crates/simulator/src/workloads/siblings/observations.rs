@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::history::{
     Action, History, Observation, OpId, Operation, ReportedClock, Sibling, Sources, Status,
 };
@@ -149,6 +150,6 @@ impl Observations {
                 is_visible(write, inspection).unwrap_or(is_acknowledged && always_visible);
             (is_exact || is_acknowledged).then_some((write, (inspection.before, is_exact)))
         };
-        inspections().filter_map(context).collect()
+        inspections().filter_map(context).gather()
     }
 }

@@ -5,7 +5,7 @@ mod placement;
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::Value as Json;
-use sibcheck_base::time::Nanos;
+use sibcheck_base::{sorting::Gather as _, time::Nanos};
 
 use super::{
     api::{ClientRequest, RegionStatus, Response},
@@ -129,7 +129,7 @@ impl StoreNode for RegionNode {
         let (host, starts) = (self.host, self.host.incarnation.starts);
         self.identity = DiskIdentity::recovered(host, disks);
         let recover = |(id, records)| (id, Group::recovered(id, host, records));
-        self.groups = by_group.into_iter().map(recover).collect();
+        self.groups = by_group.into_iter().map(recover).gather();
         for region in self.replicas() {
             self.coordinator.shared().routes.update(&region.descriptor);
         }

@@ -45,6 +45,7 @@ use std::{
 };
 
 use rustix::fs::Timespec;
+use sibcheck_base::sorting::Gather as _;
 
 use super::file_times::stamp_of;
 use crate::sparse::{copy, copy_bytes};
@@ -268,7 +269,7 @@ impl Storage {
             .pending_files
             .iter()
             .filter(|snapshot| snapshot.sync == sync);
-        let inodes: BTreeSet<u64> = own.map(|snapshot| snapshot.inode).collect();
+        let inodes: BTreeSet<u64> = own.map(|snapshot| snapshot.inode).gather();
         let has_ended =
             |snapshot: &mut Snapshot| snapshot.sync <= sync && inodes.contains(&snapshot.inode);
         for snapshot in self
@@ -374,7 +375,7 @@ impl Storage {
 
     /// Forgets files that are gone, which limits the number of open files.
     fn forget_removed(&mut self) {
-        let linked: BTreeSet<u64> = inodes(&self.names).collect();
+        let linked: BTreeSet<u64> = inodes(&self.names).gather();
         let gone = |(inode, synced): (&u64, &SyncedFile)| {
             let removed = || {
                 synced

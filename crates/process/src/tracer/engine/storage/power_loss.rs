@@ -8,7 +8,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::random::{mixed, stable_hash};
+use sibcheck_base::{
+    random::{mixed, stable_hash},
+    sorting::Gather as _,
+};
 
 use super::{
     super::file_times::stamp_of, EntryTarget, NameTable, Storage, SyncId, SyncedFile, Times,
@@ -61,7 +64,7 @@ impl Storage {
             _ => None,
         };
         // The paths at which files exist at this point.
-        let mut paths: BTreeMap<u64, PathBuf> = present.iter().filter_map(unchanged).collect();
+        let mut paths: BTreeMap<u64, PathBuf> = present.iter().filter_map(unchanged).gather();
         for (inode, path) in &paths {
             if let Some(change) = self.restore(
                 &folder,
