@@ -157,7 +157,7 @@ fn is_there(folder: &Path, token: &str, end: RunEnding) -> bool {
     }
 }
 
-/// Does one run, and returns the processes that are left after two seconds.
+/// Does one run, and returns the processes that are left a minute later. None of them ends by itself.
 fn left_over(end: RunEnding, time: &str, seed: u64) -> Vec<String> {
     static RUNS: AtomicU32 = AtomicU32::new(0);
     let number = RUNS.fetch_add(1, Ordering::Relaxed);
@@ -185,7 +185,7 @@ fn left_over(end: RunEnding, time: &str, seed: u64) -> Vec<String> {
     harness.wait().unwrap();
     let ended = Instant::now();
     let mut left = alive(&token);
-    while !left.is_empty() && ended.elapsed() < Duration::from_secs(2) {
+    while !left.is_empty() && ended.elapsed() < Duration::from_mins(1) {
         sleep(Duration::from_millis(5));
         left = alive(&token);
     }

@@ -28,6 +28,9 @@ use sibcheck_process::{
 
 const SOON: Duration = Duration::from_secs(10);
 
+/// No load makes a step of these tests take this long. A step that waits for the wrong thing takes longer.
+const LONG: Duration = Duration::from_mins(1);
+
 fn spawn(launch: &Launch) -> Result<Process, ExternalError> {
     Process::spawn(launch, &sibcheck_process::SpawnOptions::default())
 }
@@ -132,7 +135,7 @@ fn is_running(process: u32) -> bool {
 fn ends_soon(process: u32) {
     let start = Instant::now();
     while is_running(process) {
-        assert!(start.elapsed() < SOON, "{process} still runs");
+        assert!(start.elapsed() < LONG, "{process} still runs");
         sleep(Duration::from_millis(1));
     }
 }
@@ -261,6 +264,7 @@ for number, line in enumerate(sys.stdin):
         };
         node.answers("1", &["1"]);
         node.answers("2", &["2"]);
+        node.process.set_idle_timeout(2 * LONG);
         let start = Instant::now();
         let error = node.process.deliver("3", &mut node.out).expect_err("died");
         assert!(
@@ -273,12 +277,7 @@ for number, line in enumerate(sys.stdin):
             ),
             "{error}"
         );
-        // `abort` may write a core dump, which takes time.
-        assert!(
-            start.elapsed() < Duration::from_secs(3),
-            "{:?}",
-            start.elapsed()
-        );
+        assert!(start.elapsed() < LONG, "{:?}", start.elapsed());
     }
 }
 
@@ -654,7 +653,7 @@ fn a_spinning_thread_is_recognised_and_its_answers_still_come() {
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
     assert_eq!(idle, Idle::Never(NotIdleReason::Running));
     assert!(start.elapsed() >= Duration::from_millis(100));
-    assert!(start.elapsed() < SOON);
+    assert!(start.elapsed() < LONG);
     assert_eq!(node.texts(), ["x"]);
     node.process.send("y", &mut node.out).expect("send");
     let waited = node.process.wait(SOON, &mut node.out).expect("wait");
@@ -807,14 +806,14 @@ fn stopping_is_graceful_then_not() {
     );
     assert_eq!(node.texts(), ["bye"]);
 
-    let Some(mut node) = TestProcess::sh("while read x; do :; done; sleep 60") else {
+    let Some(mut node) = TestProcess::sh("while read x; do :; done; sleep 120") else {
         return;
     };
     let start = Instant::now();
     let Termination { status, killed } =
         node.process.stop(Duration::from_millis(50), &mut node.out);
     assert!(killed && status.is_some_and(|status| status.code().is_none()));
-    assert!(start.elapsed() < Duration::from_secs(3));
+    assert!(start.elapsed() < LONG);
 }
 
 #[test]

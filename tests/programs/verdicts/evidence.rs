@@ -366,7 +366,8 @@ fn what_was_interrupted_is_never_reported_as_valid() {
                 "dotted",
             ],
         );
-        sleep(Duration::from_secs(2));
+        // The first line of progress shows that the runs have begun.
+        await_word(&folder.join("stderr"), "s: dotted: ");
         signal(&child, name);
         let output = CommandOutput::new(child.wait_with_output().unwrap());
         output.expect(

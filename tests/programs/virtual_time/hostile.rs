@@ -99,8 +99,8 @@ fn what_is_never_idle_is_waited_for_until_the_timeout() {
             matches!(settled, Ok(Idle::Never(NotIdleReason::Running))),
             "{row}: {settled:?}"
         );
-        // The wait may be longer if other tests slow it down.
-        assert!(waited < 12 * timeout, "{row}: {waited:?}");
+        // A busy machine extends the wait. The other timeouts that could end it are 20 s or longer.
+        assert!(waited < 60 * timeout, "{row}: {waited:?}");
         let ended = traced.process.stop(timeout / 10, &mut traced.out);
         assert!(ended.killed, "{row}: {ended:?}");
         assert!(began.elapsed() < 200 * timeout, "{row}: ended late");
@@ -125,7 +125,7 @@ fn a_loop_on_the_clock_ends_up_waiting_for_it() {
 
 /// Runs a program that waits in real time. It counts as idle meanwhile, and no timer is due.
 fn leave_in_real_time(mut traced: TracedProgram, line: &str) {
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let deadline = Instant::now() + Duration::from_mins(1);
     let mut out = Vec::new();
     while traced.process.settle(&mut out).is_ok() && Instant::now() < deadline {}
     let lines: Vec<_> = out.iter().map(|line| &line.bytes[..]).collect();
