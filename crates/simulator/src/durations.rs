@@ -20,7 +20,7 @@ pub enum DurationError {
     #[error("there is no unit {0:?}; use ns, us, ms, s, m, h or d")]
     UnknownUnit(String),
     /// A number, or the sum, does not fit into 64 bits.
-    #[error("it has too many digits")]
+    #[error("it has too many digits; use a shorter time, such as 365d")]
     TooLarge,
 }
 
