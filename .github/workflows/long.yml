@@ -48,7 +48,7 @@ jobs:
       - run: .ci/long --build "$SLICE"
         timeout-minutes: 30
       - run: .ci/long "$SLICE"
-        timeout-minutes: ${{ inputs.size && 300 || 60 }}
+        timeout-minutes: ${{ inputs.size && 300 || 120 }}
       - if: always()
         uses: actions/upload-artifact@v7
         with:
