@@ -2,7 +2,7 @@
 //!
 //! The standard library compiles its sort anew for each type and closure, some 9 kB each time. Here it sorts
 //! positions through a `dyn` comparison instead. That is slower for long lists
-//! in disorder, which should get the standard sort.
+//! in disorder, which should get the standard sort. [`Gather`] fills a B-tree without any sort.
 
 use std::cmp::Ordering;
 
