@@ -3,21 +3,14 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{CommandOutput, ROOT, empty_folder, have, namespaces, run_line};
+use crate::support::{CommandOutput, bin_flag, empty_folder, have, namespaces, run_line};
 
 const ONE_RUN: &str = "--seed 1 --runs 1 --ops 30 --faults none --leave-out all --shrink-for 0s";
-
-/// The flag `--bin` for a Python program of the repository.
-fn bin(file: &str, arguments: &str) -> String {
-    let path = format!("{ROOT}/{file}");
-    let command = format!("python3 -B {} {arguments}", shell_words::quote(&path));
-    format!("--bin {}", shell_words::quote(command.trim_end()))
-}
 
 fn run_on_example(command: &str, example: &str) -> CommandOutput {
     let name = command.split(' ').next().unwrap_or_default();
     let folder = empty_folder(&format!("every-command-{name}"));
-    let bin = bin(&format!("examples/nodes/python/{example}"), "");
+    let bin = bin_flag(&format!("examples/nodes/python/{example}"), "");
     run_line(&folder, &format!("{command} {bin}"))
 }
 
@@ -50,7 +43,7 @@ fn test_takes_the_options_of_maelstrom() {
 fn init_writes_a_profile_that_check_uses() {
     if have("python3") {
         let folder = empty_folder("every-command-init");
-        let bin = bin("examples/nodes/python/vc_store_lossy.py", "");
+        let bin = bin_flag("examples/nodes/python/vc_store_lossy.py", "");
         run_line(&folder, &format!("init {bin} --dialect vc --nodes 1")).expect(0, &[]);
         run_line(&folder, &format!("check {ONE_RUN}")).expect(1, &["VIOLATED"]);
     }
@@ -61,7 +54,7 @@ fn a_stale_read_of_a_server_is_found() {
     if namespaces::cluster().is_some() && have("python3") {
         let folder = empty_folder("every-command-server");
         let check = |arguments| {
-            let bin = bin("tests/fixtures/nodes/tcp_store.py", arguments);
+            let bin = bin_flag("tests/fixtures/nodes/tcp_store.py", arguments);
             let server = "--network namespaces --time virtual --dialect lin-kv --nodes 2";
             run_line(&folder, &format!("check {bin} {server} {ONE_RUN}"))
         };

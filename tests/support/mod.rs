@@ -225,6 +225,15 @@ pub(crate) fn python(file: &str, flags: &[&str]) -> Vec<String> {
     words.into_iter().map(str::to_owned).collect()
 }
 
+/// The flag `--bin` for a Python program of the repository, quoted for [`run_line`].
+pub(crate) fn bin_flag(file: &str, arguments: &str) -> String {
+    let command = format!(
+        "python3 {} {arguments}",
+        shell_words::quote(&format!("{ROOT}/{file}"))
+    );
+    format!("--bin {}", shell_words::quote(&command))
+}
+
 /// An example node in Rust, which is built first.
 pub(crate) fn rust_example(name: &str) -> PathBuf {
     let mut build = Command::new(env!("CARGO"));

@@ -11,7 +11,7 @@ use std::{
 use sibcheck_simulator::plans::{Plan, Time};
 
 use crate::support::{
-    CommandOutput, ROOT, TEST_NODES, empty_folder, have, namespaces, run_line, search,
+    CommandOutput, TEST_NODES, bin_flag, empty_folder, have, namespaces, run_line, search,
 };
 
 const VIRTUAL: &str = "check --network namespaces --time virtual --all-faults-at-once";
@@ -21,16 +21,8 @@ fn server_folder(name: &str) -> Option<PathBuf> {
         .then(|| empty_folder(&format!("sockets-{name}")))
 }
 
-fn bin(file: &str, arguments: &str) -> String {
-    let command = format!(
-        "python3 {} {arguments}",
-        shell_words::quote(&format!("{ROOT}/{file}"))
-    );
-    format!("--bin {}", shell_words::quote(&command))
-}
-
 fn case(folder: &Path, name: &str, options: &str) -> CommandOutput {
-    let node = bin("tests/fixtures/nodes/socket_cases.py", name);
+    let node = bin_flag("tests/fixtures/nodes/socket_cases.py", name);
     run_line(
         folder,
         &format!(
@@ -112,7 +104,7 @@ fn peers_are_found_on_localhost_and_by_name_in_both_times() {
         );
         case(&folder, "localhost", &options).expect(0, &["--localhost-ports 7001,7002"]);
     }
-    let node = bin("tests/fixtures/nodes/socket_cases.py", "localhost");
+    let node = bin_flag("tests/fixtures/nodes/socket_cases.py", "localhost");
     run_line(
         &folder,
         &format!("replay {node} virtual/program-seed-1/plan.json"),
@@ -147,7 +139,7 @@ fn a_runtime_that_needs_real_time_is_no_finding() {
         "--time virtual --faults reorder --all-faults-at-once --ops 1",
     )
     .expect(5, &["--time real"]);
-    let node = bin("tests/fixtures/nodes/socket_cases.py", "untraceable");
+    let node = bin_flag("tests/fixtures/nodes/socket_cases.py", "untraceable");
     run_line(
         &folder,
         &format!("init --network namespaces --nodes 2 --dialect echo {node}"),
@@ -160,7 +152,7 @@ fn a_stale_read_shrinks_and_replays_in_virtual_time() {
     let Some(folder) = server_folder("stale") else {
         return;
     };
-    let store = bin("tests/fixtures/nodes/tcp_store.py", "--local-reads");
+    let store = bin_flag("tests/fixtures/nodes/tcp_store.py", "--local-reads");
     let options =
         "--dialect lin-kv --nodes 2 --seed 1 --runs 1 --ops 30 --faults none --shrink-for 10m";
     run_line(&folder, &format!("{VIRTUAL} {store} {options}")).expect(1, &["Stale read"]);
@@ -292,7 +284,7 @@ fn etcd_survives_all_faults() {
     if !have("etcd") {
         return;
     }
-    let etcd = bin("examples/servers/etcd.py", "");
+    let etcd = bin_flag("examples/servers/etcd.py", "");
     // Fewer runs may leave a fault without any effect.
     let seed = search::seed();
     let runs = search::size(200).max(8);
