@@ -653,7 +653,7 @@ fn a_spinning_thread_is_recognised_and_its_answers_still_come() {
     let idle = node.process.deliver("x", &mut node.out).expect("deliver");
     assert_eq!(idle, Idle::Never(NotIdleReason::Running));
     assert!(start.elapsed() >= Duration::from_millis(100));
-    assert!(start.elapsed() < LONG);
+    assert!(start.elapsed() < SOON);
     assert_eq!(node.texts(), ["x"]);
     node.process.send("y", &mut node.out).expect("send");
     let waited = node.process.wait(SOON, &mut node.out).expect("wait");
@@ -748,8 +748,8 @@ fn a_paused_program_takes_more_than_a_pipe_holds() {
 /// Prints the process ids of a child in its group and of one in its own session.
 const FAMILY: &str = "
 import subprocess, sys
-inside = subprocess.Popen(['sleep', '60'])
-outside = subprocess.Popen(['sleep', '60'], start_new_session=True)
+inside = subprocess.Popen(['sleep', '600'])
+outside = subprocess.Popen(['sleep', '600'], start_new_session=True)
 for line in sys.stdin: print(inside.pid, outside.pid, flush=True)
 ";
 
