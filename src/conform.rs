@@ -118,8 +118,8 @@ fn check_demands(
     for demand in demands {
         let observed = match subject.run(&demand.plan, Purpose::Repeat) {
             Ok(observed) => observed,
-            Err(RunError::Machine(why)) => return Err(Failure::machine(why)),
             Err(RunError::Interrupted) => return Ok(()),
+            Err(error) => return Err(error.into()),
         };
         let name = demand.what.to_owned();
         let always_fails = observed.fails_regardless_of_requests();
@@ -188,7 +188,7 @@ fn run_case(
     let timeout = Duration::from_millis(case.timeout_ms);
     match converse(&program, &case.input, case.expected.len(), timeout) {
         Ok(lines) => Ok(CaseResult::Lines(case.difference(&lines))),
-        Err(failure) if failure.is_of_machine() => Err(Failure::machine(failure.to_string())),
+        Err(failure) if let Some(error) = failure.as_error() => Err(error.into()),
         Err(failure) => {
             report.machine_was_busy |= failure.kind() == FailureKind::BusyMachine;
             Ok(CaseResult::Failed(failure.without_place().to_string()))

@@ -22,6 +22,7 @@ use sibcheck_simulator::plans::Plan;
 use super::{
     Exit, Failure,
     library::LibraryFlags,
+    option_flags::KeepFlags,
     output,
     selection::{Selection, Subjects},
     terminal::Terminal,
@@ -33,7 +34,6 @@ use crate::{
     profile::PLANS_FOLDER,
     replay::{script::ScriptRunner, subject::measure},
     results::FIRST_SEEN,
-    settings::Options,
     subjects::{
         kept::{PLAN_FILE, original_of, read_kept, read_plan},
         library::{SelectedLibrary, read_script},
@@ -69,6 +69,9 @@ pub(super) struct Arguments {
     #[command(flatten)]
     selection: Selection,
 
+    #[command(flatten)]
+    declared: KeepFlags,
+
     /// The adapter that the finding is about; the cases of clock.py are kept in clock.scripts/
     #[arg(long, value_name = "FILE")]
     library: Option<PathBuf>,
@@ -95,9 +98,10 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
         library: arguments.library.clone(),
         call_timeout: None,
     };
-    let subjects = arguments
-        .selection
-        .subjects(&given, &Options::default(), None, &[])?;
+    let subjects =
+        arguments
+            .selection
+            .subjects(&given, &arguments.declared.options()?, None, &[])?;
     let mut files = case_files(&arguments.finding);
     let is_script = |file: &PathBuf| read_script(file).is_ok();
     let may_be_foreign = files.len() > 1 || files.iter().any(|file| adapter_of(file).is_some());
@@ -291,7 +295,7 @@ fn keep_plan(
     )?;
     let case = arguments.case(target, arguments.known.then(|| label.to_owned()));
     let selection = match program {
-        Some(program) => program.selector.to_string(),
+        Some(program) => program.replay_flags(),
         None if plan.store.is_none() => " --bin COMMAND".to_owned(),
         None => String::new(),
     };

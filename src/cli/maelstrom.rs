@@ -156,6 +156,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     results: Option<String>,
 
+    /// Let nodes change this file or folder, besides their own folders, temporary files and caches; may be given several times
+    #[arg(long, value_name = "PATH")]
+    writable: Vec<String>,
+
     /// Show all statistics, every violation, and proofs in full
     #[arg(long)]
     verbose: bool,
@@ -328,6 +332,11 @@ impl Arguments {
             .into_iter()
             .filter_map(|(name, value)| Some([format!("--{name}"), value?]));
         let mut words: Vec<_> = given.flatten().collect();
+        words.extend(
+            self.writable
+                .iter()
+                .map(|path| format!("--writable={path}")),
+        );
         words.push("--all-faults-at-once".to_owned());
         words.extend(profile::find().map(|_| "--no-profile".to_owned()));
         Ok(words)

@@ -11,6 +11,8 @@ pub(super) type SearchFlags = OptionFlags<{ Scope::Search as u8 }>;
 pub(super) type ProfileFlags = OptionFlags<{ Scope::Profile as u8 }>;
 /// The flags of `replay`.
 pub(super) type ReplayFlags = OptionFlags<{ Scope::Replay as u8 }>;
+/// The flags of `keep`.
+pub(super) type KeepFlags = OptionFlags<{ Scope::Keep as u8 }>;
 /// The flags of `conform`.
 pub(super) type ConformFlags = OptionFlags<{ Scope::Conform as u8 }>;
 

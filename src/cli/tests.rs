@@ -33,7 +33,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("period", &["none", "1500ms"]), ("recovery", &["none", "2s 1ms"]), ("needs-quorum", &["", "false"]),
     ("response-timeout-ms", &["50"]), ("network", &["simulated", "namespaces"]), ("localhost-ports", &["5001,5002"]),
     ("max-down", &["1"]), ("upgrade-from", &["./old --fast"]), ("startup-timeout", &["90s"]), ("date", &["2030-01-31", "2030-01-31T12:00:01Z"]),
-    ("env", &["A=b c,HOME", ","]), ("node-names", &["n0", "n1", "node", "x1,y2,z3"]),
+    ("env", &["A=b c,HOME", ","]), ("writable", &["a b,c"]), ("node-names", &["n0", "n1", "node", "x1,y2,z3"]),
     ("ops", &["30"]), ("clients", &["5"]), ("keys", &["2"]), ("groups", &["2"]),
     ("leave-out", &["none", "all,cas", "long-texts"]), ("max-txn-length", &["2"]),
     ("runs", &["7", "5,20,3"]), ("for", &["90s", "0s"]), ("shard", &["2/3"]), ("jobs", &["3"]), ("shrink-for", &["0s", "1h"]),

@@ -109,7 +109,7 @@ impl Worker<'_> {
         let Loaded { path, kept, .. } = loaded;
         let (replay, run) = kept
             .replay(subject, loaded.how)
-            .map_err(|error| Failure::machine(error.to_string()).in_file(path))?;
+            .map_err(|error| Failure::from(error).in_file(path))?;
         let has_failed = matches!(replay, Replay::Failed(()));
         self.has_passed_under_other_rules |=
             kept.plan.setup.had_other_rules && kept.plan.expect.is_none() && !has_failed;
@@ -243,7 +243,7 @@ pub(super) fn shrink(
         .annotated();
     let observed = match subject.run(&plan, Purpose::Search) {
         Ok(observed) if observed.is_finding() => observed,
-        Err(RunError::Machine(why)) => return Some(Err(Failure::machine(why))),
+        Err(error) if error != RunError::Interrupted => return Some(Err(error.into())),
         _ => return None,
     };
     let needs = Assumptions::of_saved(plan.setup.assumes.clone());

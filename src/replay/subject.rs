@@ -71,5 +71,5 @@ pub(crate) fn measure(
         SavedSubject::Store(store) => kept.reliability(&store, processors()),
         SavedSubject::Program(program) => kept.reliability(&*program, processors()),
     }
-    .map_err(|error| Failure::machine(error.to_string()))
+    .map_err(Failure::from)
 }

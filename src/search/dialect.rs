@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf, rc::Rc};
 
-use sibcheck_campaign::{Assumptions, CampaignState, kept::KeptPlan};
+use sibcheck_campaign::{Assumptions, CampaignState, RunError, kept::KeptPlan};
 use sibcheck_checkers::transactions::Level;
 use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
@@ -95,8 +95,12 @@ impl<'a> DialectSearch<'a> {
         self.withdraw(refuted)?;
         self.engine.advance()?;
         self.engine.target.save_pool()?;
-        // A check reports the error with its result.
-        if !self.context.job.policy().ends_at_failure {
+        // A check reports an error of the machine with its result.
+        let is_of_machine = matches!(
+            self.engine.target.campaign.error,
+            Some(RunError::Machine(_))
+        );
+        if !is_of_machine || !self.context.job.policy().ends_at_failure {
             self.engine.target.take_error()?;
         }
         self.withdraw(refuted)
@@ -231,7 +235,7 @@ fn kept_plans<'a>(
         subject_for: Box::new(subject_for),
         declared: (!program.has_file).then(|| declared(job, &shape)),
         dialects: prepared.details.supported_dialects.clone(),
-        flags: program.selector.to_string(),
+        flags: program.replay_flags(),
     }
 }
 

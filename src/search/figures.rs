@@ -169,10 +169,8 @@ fn add_warnings(checked: &mut SubjectResult, prepared: &PreparedProgram, state: 
 fn scenario_flags(program: &SelectedProgram, prepared: &PreparedProgram) -> String {
     let given = &program.profile.overrides;
     let flags = Flags::default().value("time", given.time);
-    // The report adds the old program where a scenario needs it.
-    let rows = ROWS
-        .iter()
-        .filter(|row| row.scope == Scope::Replay && row.name != "upgrade-from");
+    // The report adds the flags that a plan needs, too.
+    let rows = ROWS.iter().filter(|row| row.scope == Scope::Replay);
     let flags = rows.fold(flags, |flags, row| row.add_flag(flags, given));
     format!(" --dialect {}{flags}", prepared.subject.dialect_name())
 }
@@ -244,6 +242,7 @@ pub(super) fn add_figures(
                 program.profile.overrides.upgrade_from.as_ref(),
             )
             .to_string(),
+        start_flags: program.profile.overrides.start_flags().to_string(),
         scenario_flags: scenario_flags(program, prepared),
         dialect: checked
             .shape
@@ -272,6 +271,6 @@ pub(super) fn add_figures(
                 first,
             })
             .collect(),
-        refused: campaign.error.clone(),
+        refused: campaign.error.as_ref().map(ToString::to_string),
     });
 }

@@ -194,7 +194,7 @@ impl<S: Subject> KeptPlans<'_, S> {
             }
             Ok((replay, run)) => Ok(replay.map(|()| (run, subject))),
             Err(error @ RunError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),
-            Err(RunError::Machine(why)) => Err(Failure::machine(why)),
+            Err(error) => Err(error.into()),
         }
     }
 }

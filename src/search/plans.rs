@@ -157,12 +157,12 @@ impl<'a, S: Subject> Plans<'a, S> {
         })
     }
 
-    /// Returns the error of the machine that has ended the search, for a result that cannot report it.
+    /// Returns the error that has ended the search, for a result that cannot report it.
     pub(super) fn take_error(&mut self) -> Result<(), Failure> {
         self.campaign
             .error
             .take()
-            .map_or(Ok(()), |why| Err(Failure::machine(why)))
+            .map_or(Ok(()), |error| Err(error.into()))
     }
 
     /// The result of the runs so far, without a finding.

@@ -248,6 +248,7 @@ impl<'a> ProgramSearch<'a> {
     /// Adds the results of some dialects, and names those that have none.
     fn report(&mut self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
         let job = self.context.job;
+        program::warn_of_refusal(self.probes.program(), self.context.observer);
         let supported_dialects = &self.probes.supported_dialects;
         let mut own = Results::default();
         own.report.subjects.append(&mut self.small_findings);

@@ -35,7 +35,7 @@ pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
 pub(crate) use table::{FAULTS, HEADINGS, Options, ROWS};
 pub(crate) use validation::has_free_values;
 
-use sibcheck_campaign::Breach;
+use sibcheck_campaign::{Breach, RunError};
 
 /// Why there are no settings.
 #[derive(Debug, thiserror::Error)]
@@ -49,6 +49,9 @@ pub(crate) enum SettingsError {
     /// The program failed before its dialect was known.
     #[error("{0}")]
     Failed(Breach),
+    /// A first run says nothing about the program.
+    #[error("{0}")]
+    Run(RunError),
 }
 
 /// Returns a usage error with this message if the condition holds.

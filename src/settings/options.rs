@@ -95,6 +95,17 @@ impl Options {
             .fold(Flags::default(), |flags, row| row.add_flag(flags, self))
     }
 
+    /// The flags of those that `replay` and `keep` need beside any plan.
+    pub(crate) fn start_flags(&self) -> Flags {
+        let start = Self {
+            only_env: self.only_env.clone(),
+            writable: self.writable.clone(),
+            startup_timeout: self.startup_timeout,
+            ..Self::default()
+        };
+        start.flags()
+    }
+
     /// Those that set up nodes with these names, pace their clients and watch their logs. Defaults are left out.
     pub(crate) fn of_nodes(&self, names: &NodeNames) -> Self {
         Self {
@@ -106,6 +117,7 @@ impl Options {
                 .filter(|ports| !ports.is_empty()),
             date: self.date.filter(|start| start.date != Date::default()),
             only_env: self.only_env.clone(),
+            writable: self.writable.clone(),
             schedule: self.schedule,
             max_down: self.max_down,
             network: self.has_namespaces().then(|| self.network()),

@@ -38,6 +38,8 @@ pub(crate) enum Scope {
     Profile,
     /// Also `replay`: it says how nodes are connected, started or watched.
     Replay,
+    /// Also `keep`: a saved plan cannot say it, or not all of it.
+    Keep,
     /// Also `conform`.
     Conform,
 }

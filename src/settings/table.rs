@@ -1,6 +1,6 @@
 //! The options, and their rows.
 
-use std::{num::NonZeroU32, time::Duration};
+use std::{num::NonZeroU32, path::PathBuf, time::Duration};
 
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::NodeNames;
@@ -27,6 +27,7 @@ pub(crate) struct Options {
     pub(crate) date: Option<StartDate>,
     /// The flag `--env`.
     pub(crate) only_env: Option<Variables>,
+    pub(crate) writable: Option<Vec<PathBuf>>,
     pub(crate) time: Option<TimeMode>,
     pub(crate) period: Option<Period>,
     pub(crate) recovery: Option<Period>,
@@ -274,9 +275,13 @@ pub(crate) static ROWS: &[Row] = &[
         .help(START, "The date at which runs in virtual time begin, in UTC, as in 2030-01-31 or 2030-01-31T12:00:00Z, or now \
             [default: 2023-11-14T22:13:20Z, or that of a saved plan]"),
     Row::new("env", Form::OpenList, "NAME[=VALUE]", list!(only_env, values::variables, |all| all.clone().into()))
-        .key("only-env").scope(Scope::Replay).of_programs()
+        .key("only-env").scope(Scope::Keep).of_programs()
         .help(START, "Give nodes only these variables, besides PATH, HOME, TMPDIR and those that sibcheck sets. Separate them \
             by commas. A name without a value is inherited [default: all are inherited, or as in a saved plan]"),
+    Row::new("writable", Form::Repeated, "PATH", list!(writable, values::paths, |paths| values::path_texts(paths)))
+        .scope(Scope::Conform).of_programs()
+        .help(START, "Let nodes change this file or folder, besides their own folders, temporary files and caches. All nodes \
+            and runs share it. May be repeated"),
     Row::new("balanced", Form::Switch, "", plain!(schedule.balanced))
         .scope(Scope::Search).of_programs()
         .help(WORKLOAD, "Make half of the requests reads, so that costs can be compared; --rate, and --limits on messages or \
@@ -293,7 +298,7 @@ pub(crate) static ROWS: &[Row] = &[
         .scope(Scope::Search)
         .help(WORKLOAD, "After how many writes a key is replaced by a new one [default: 16]"),
     Row::new("upgrade-from", Form::Command, "COMMAND", field!(upgrade_from, parsed))
-        .scope(Scope::Replay).of_programs()
+        .scope(Scope::Keep).of_programs()
         .help(NETWORK, "The command line of an older version of the program. In some runs the nodes begin as that, and are \
             upgraded one after the other"),
     Row::new("max-down", Form::Integer, "N", field!(max_down, count(MAX_DOWN)))
@@ -328,7 +333,7 @@ pub(crate) static ROWS: &[Row] = &[
         .of_programs()
         .help(START, "How long to wait for a silent program, in real milliseconds [default: 500]"),
     Row::new("startup-timeout", Form::Text, "TIME", field!(startup_timeout, values::duration, time))
-        .scope(Scope::Replay).of_programs()
+        .scope(Scope::Keep).of_programs()
         .help(START, "How long a node may take to respond to init, as in 30s. Without namespaces, a virtual clock allows at \
             least 60s [default: 10s, or 60s in namespaces]"),
 ];

@@ -1,6 +1,12 @@
 //! The text forms of option values, which flags and profiles share.
 
-use std::{fmt, path::Path, str::FromStr, sync::LazyLock, time::Duration};
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+    str::FromStr,
+    sync::LazyLock,
+    time::Duration,
+};
 
 use sibcheck_base::{files, outside::Outside, sorting::Order, time::nanos};
 use sibcheck_campaign::WantedFaults;
@@ -135,6 +141,22 @@ pub(crate) fn variables(items: &[String]) -> Result<Variables, String> {
     let mut items = items.to_vec();
     items.retain(|item| !item.is_empty());
     Ok(items.try_into()?)
+}
+
+/// Parses the paths of `--writable`.
+pub(crate) fn paths(items: &[String]) -> Result<Vec<PathBuf>, String> {
+    if items.iter().any(String::is_empty) {
+        return Err("expected a file or a folder".to_owned());
+    }
+    Ok(items.iter().map(PathBuf::from).collect())
+}
+
+/// Paths as flags and profiles have them.
+pub(crate) fn path_texts(paths: &[PathBuf]) -> Vec<String> {
+    paths
+        .iter()
+        .map(|path| path.display().to_string())
+        .collect()
 }
 
 /// Parses the patterns of a rule for logs.

@@ -7,8 +7,11 @@ use std::{
 
 use sibcheck_base::outside;
 use sibcheck_campaign::{Breach, Planner as _, Purpose, RunError, Subject as _, WantedFaults};
-use sibcheck_driver::driver::{FailureKind, Program, WorkingFiles, why_no_virtual_time};
+use sibcheck_driver::driver::{
+    FailureKind, NodeFailure, Program, WorkingFiles, why_no_virtual_time,
+};
 use sibcheck_engine::SearchPolicy;
+use sibcheck_process::Confinement;
 use sibcheck_results::exit::{Exit, Failure};
 use sibcheck_simulator::{
     plans::{Shape, Time},
@@ -49,6 +52,15 @@ pub(crate) struct SelectedProgram {
 }
 
 impl SelectedProgram {
+    /// The flags with which `replay` runs its kept plans, each after a space.
+    pub(crate) fn replay_flags(&self) -> String {
+        let given = &self.profile.overrides;
+        let flags = given
+            .start_flags()
+            .text("upgrade-from", given.upgrade_from.as_ref());
+        format!("{}{flags}", self.selector)
+    }
+
     /// The folder of its kept plans.
     pub(crate) fn plans(&self) -> PathBuf {
         self.profile
@@ -165,7 +177,41 @@ pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failu
         );
     }
     program.files = WorkingFiles::new(folders, project).into();
+    program.confinement = confinement(&program, profile)?.into();
     Ok(program)
+}
+
+/// The confinement of a program, with the paths that the flags and the file of its profile make writable.
+pub(crate) fn confinement(program: &Program, profile: &Profile) -> Result<Confinement, Failure> {
+    let paths_of = |options: &Options| options.writable.clone().unwrap_or_default();
+    let mut writable = paths_of(&profile.overrides);
+    if let Some(file) = &profile.file {
+        let tables = profile.by_dialect.values().chain([&profile.shared]);
+        writable.extend(
+            tables
+                .flat_map(paths_of)
+                .map(|path| file.with_file_name("").join(path)),
+        );
+    }
+    if let Some(missing) = writable.iter().find(|path| !path.exists()) {
+        return Err(Failure::usage(format!(
+            "the writable path {} does not exist; create it, or name its folder",
+            outside::path(missing)
+        )));
+    }
+    let words = program.argv.iter().chain(program.old_argv.iter().flatten());
+    let named = words.map(PathBuf::from).filter(|path| path.is_absolute());
+    Ok(Confinement::new(writable, named.collect()))
+}
+
+/// Warns if a node went on after it could not change a file of the user's, which it may have been meant to write.
+pub(crate) fn warn_of_refusal(program: &Program, observer: &dyn Observer) {
+    if let Some(path) = program.confinement.harmless_refusal() {
+        observer.note(&format!(
+            "warning: a node was not allowed to change {}, and went on; to allow that, add --writable PATH",
+            outside::path(&path)
+        ));
+    }
 }
 
 /// The words that start a command line with a profile's variables, and the folders that they name. `key` is what gave it.
@@ -304,7 +350,16 @@ pub(crate) fn dialects(
                 exit: Exit::Interrupted(signal),
                 message: "interrupted while the dialects were detected".to_owned(),
             },
-            None => refusal(profile)(error),
+            // Detection may have taken a refused request for one that the program does not know.
+            None => match probes
+                .program()
+                .refusal
+                .get()
+                .and_then(NodeFailure::as_error)
+            {
+                Some(error) => error.into(),
+                None => refusal(profile)(error),
+            },
         })
 }
 
@@ -379,7 +434,8 @@ pub(crate) fn require_start(
         Err(RunError::Machine(why)) if subject.capabilities().has_long_runs() => {
             Err(SettingsError::Machine(why))
         }
-        Err(_) => Ok(()),
+        Err(RunError::Machine(_) | RunError::Interrupted) => Ok(()),
+        Err(error) => Err(SettingsError::Run(error)),
     }
 }
 
@@ -393,9 +449,12 @@ impl From<SettingsError> for Failure {
             {
                 Exit::Inconclusive
             }
-            SettingsError::Failed(Breach::Node(failure)) if failure.is_of_machine() => {
-                Exit::Machine
+            SettingsError::Failed(Breach::Node(failure))
+                if let Some(error) = failure.as_error() =>
+            {
+                return error.into();
             }
+            SettingsError::Run(error) => return error.clone().into(),
             SettingsError::Failed(_) => Exit::Node,
         };
         Self {

@@ -101,6 +101,7 @@ pub struct Check {
     declined_faults: Vec<FaultName>,
     recovers: Option<bool>,
     leave_out: Option<String>,
+    writable: Vec<PathBuf>,
     claim: Option<Claim>,
     isolation: Option<Level>,
     seed: Option<u64>,
@@ -306,9 +307,9 @@ impl Check {
     }
 
     fn refuse_settings_of_programs(&self) -> Result<(), Problem> {
-        if self.recovers.is_some() || self.leave_out.is_some() {
+        if self.recovers.is_some() || self.leave_out.is_some() || !self.writable.is_empty() {
             return Err(Problem::unknown(
-                "recovers and leave_out apply only to programs",
+                "recovers, leave_out and writable apply only to programs",
             ));
         }
         self.log_patterns.first().map_or(Ok(()), |(rule, _)| {

@@ -1,5 +1,7 @@
 //! Checks of programs from a Rust test.
 
+use std::path::PathBuf;
+
 use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
@@ -9,7 +11,11 @@ use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally, plans::TestObs
 use crate::{
     job::Selector,
     settings::{ClaimOrLevel, Options, Profile},
-    subjects::{AnySubject, program::SelectedProgram, replayer::Replayer},
+    subjects::{
+        AnySubject,
+        program::{SelectedProgram, confinement},
+        replayer::Replayer,
+    },
 };
 
 /// The usual number of runs of a program under each kind of fault.
@@ -53,6 +59,13 @@ impl Check {
         self
     }
 
+    /// Lets the nodes of a program change this file or folder, as `--writable` does. Each call adds a path.
+    #[must_use]
+    pub fn writable(mut self, path: impl Into<PathBuf>) -> Self {
+        self.writable.push(path.into());
+        self
+    }
+
     /// What the builder declares about a program.
     fn options(&self) -> Result<Options, Problem> {
         let leave_out = self.leave_out.as_deref().map(str::parse).transpose();
@@ -67,6 +80,7 @@ impl Check {
                 .map(ClaimOrLevel::Level)
                 .or(self.claim.map(ClaimOrLevel::Claim)),
             recovers: self.recovers,
+            writable: Some(self.writable.clone()),
             log_never: self.patterns_of(LogRule::Never)?,
             log_agree: self.patterns_of(LogRule::Agree)?,
             log_sometimes: self.patterns_of(LogRule::Sometimes)?,
@@ -109,7 +123,7 @@ impl Check {
         let folder = Temporary::new("test")
             .map_err(Problem::unknown)?
             .keeping_content();
-        let program = Program::new(argv, dialect, folder.path().to_owned());
+        let mut program = Program::new(argv, dialect, folder.path().to_owned());
         program.look_up().map_err(|failure| Problem {
             kind: ProblemKind::NodeFailure,
             ..Problem::new(Outcome::Violated, failure.to_string())
@@ -118,10 +132,13 @@ impl Check {
         let mut profile = Profile {
             command: Some((shell_words::join(&program.argv), "".into())),
             only_dialect: Some(dialect.clone().into()),
-            program: Some(program),
             overrides,
             ..Profile::default()
         };
+        program.confinement = confinement(&program, &profile)
+            .map_err(Problem::unknown)?
+            .into();
+        profile.program = Some(program);
         if let Some(mut plan) = self.saved_plan()? {
             if plan.program.as_ref().map(Dialect::name) != Some(dialect.name()) {
                 return Err(Problem::unknown(format_args!(

@@ -40,6 +40,12 @@ pub enum RunError {
     /// An operating system call failed, or this program has a bug.
     #[error("{0}")]
     Machine(String),
+    /// A node has failed since sibcheck did not let it change a file.
+    #[error("{0}")]
+    Refused(String),
+    /// The run has failed, but may have begun with the state of another run.
+    #[error("{0}")]
+    OutsideState(String),
     /// This process was interrupted during the run.
     #[error("interrupted")]
     Interrupted,

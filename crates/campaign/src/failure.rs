@@ -9,7 +9,7 @@ use sibcheck_base::{
 use sibcheck_simulator::runner::Stall;
 
 use crate::{
-    CheckedRun,
+    CheckedRun, RunError,
     logs::{LogViolation, anomaly_of},
 };
 
@@ -112,7 +112,20 @@ pub struct NodeFailure {
     /// The file with its stderr.
     log: Option<PathBuf>,
     never_idle_reason: Option<String>,
-    is_of_machine: bool,
+    blame: Blame,
+}
+
+/// What has caused the failure of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Blame {
+    /// The node itself.
+    Node,
+    /// This machine, or a bug of sibcheck.
+    Machine,
+    /// A change of a file that sibcheck has refused.
+    Refusal,
+    /// Perhaps a file that another run has left.
+    OutsideState,
 }
 
 fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
@@ -130,7 +143,7 @@ impl NodeFailure {
             message,
             log,
             never_idle_reason: None,
-            is_of_machine: false,
+            blame: Blame::Node,
         }
     }
 
@@ -178,10 +191,13 @@ impl NodeFailure {
     /// Marks it as caused by this machine or by sibcheck, and not by the node.
     #[must_use]
     pub fn of_machine(self) -> Self {
-        Self {
-            is_of_machine: true,
-            ..self
-        }
+        self.blaming(Blame::Machine)
+    }
+
+    /// Sets what has caused it.
+    #[must_use]
+    pub fn blaming(self, blame: Blame) -> Self {
+        Self { blame, ..self }
     }
 
     /// Adds a line to its message.
@@ -210,9 +226,20 @@ impl NodeFailure {
         }
     }
 
-    /// Whether this machine or sibcheck has caused it.
-    pub const fn is_of_machine(&self) -> bool {
-        self.is_of_machine
+    /// What has caused it.
+    pub const fn blame(&self) -> Blame {
+        self.blame
+    }
+
+    /// The error that it is, unless it is the node's own failure.
+    pub fn as_error(&self) -> Option<RunError> {
+        let text = || self.clone().without_place().to_string();
+        match self.blame {
+            Blame::Node => None,
+            Blame::Machine => Some(RunError::Machine(text())),
+            Blame::Refusal => Some(RunError::Refused(text())),
+            Blame::OutsideState => Some(RunError::OutsideState(text())),
+        }
     }
 
     /// The kind of failure.

@@ -37,7 +37,7 @@ pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use evidence::Evidence;
 pub use execution::{Campaign, CampaignState, FailureOrigin, OnRun};
-pub use failure::{Breach, FailureKind, NodeFailure};
+pub use failure::{Blame, Breach, FailureKind, NodeFailure};
 pub use levels::add_disk_levels;
 pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_level};
 pub use planner::Planner;

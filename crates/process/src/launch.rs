@@ -2,19 +2,24 @@
 
 use std::{
     collections::BTreeMap,
-    env, fs,
+    env, fs, io,
     os::unix::process::CommandExt,
     path::{self, Path, PathBuf},
-    process::{Command, Stdio},
+    process::{Child, Command, Stdio},
 };
 
 use super::{
     DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, Role, StderrFile, Tap, WorkTimes,
-    files::open_for_append, tracer,
+    confinement::{ConfinedThread, NodeTemporary, spawn_confined},
+    files::open_for_append,
+    tracer,
 };
 
 /// The variables that a program inherits even if its environment is restricted.
-const ALWAYS_INHERITED: [&str; 3] = ["HOME", "PATH", "TMPDIR"];
+const ALWAYS_INHERITED: [&str; 3] = ["HOME", "PATH", TMPDIR];
+
+/// The environment variable with the folder for temporary files.
+pub(super) const TMPDIR: &str = "TMPDIR";
 
 /// The environment variable with the number of CPUs that a Go program uses.
 const GOMAXPROCS: &str = "GOMAXPROCS";
@@ -60,6 +65,12 @@ impl SpawnOptions {
         }
     }
 
+    /// Whether the user has given a variable a value for the program.
+    pub(super) fn sets_variable(&self, name: &str) -> bool {
+        let variables = self.variables.as_ref();
+        variables.is_some_and(|variables| variables.get(name).is_some_and(Option::is_some))
+    }
+
     /// Whether the program gets a variable from the user.
     fn has_variable(&self, name: &str) -> bool {
         match self.variables.as_ref().map(|variables| variables.get(name)) {
@@ -86,6 +97,37 @@ impl Launch {
         let watched =
             StderrFile::watch(&self.stderr_file).map_err(create_error(&self.stderr_file))?;
         Ok((folder, stderr, watched))
+    }
+
+    /// Creates the temporary folder of a confined program whose own folder has this absolute path.
+    pub(super) fn create_temporary(
+        &self,
+        folder: &Path,
+    ) -> Result<Option<NodeTemporary>, ExternalError> {
+        let Some(confinement) = &self.confinement else {
+            return Ok(None);
+        };
+        let created = NodeTemporary::create(&confinement.program, folder);
+        created.map(Some).map_err(|source| ExternalError::Create {
+            name: self.name.clone(),
+            path: confinement.run_folder.clone(),
+            source,
+        })
+    }
+
+    /// Starts a command under the program's confinement, unless that is left to its launcher.
+    pub(super) fn start(
+        &self,
+        mut command: Command,
+    ) -> io::Result<(Child, Option<ConfinedThread>)> {
+        if let Some(confinement) = &self.confinement
+            && !confinement.is_left_to_launcher
+            && let Some(places) = confinement.writable_places()
+        {
+            let (child, thread) = spawn_confined(command, &places)?;
+            return Ok((child, Some(thread)));
+        }
+        Ok((command.spawn()?, None))
     }
 
     /// Builds the command that starts a program under its tracer or guard, in its own process group.

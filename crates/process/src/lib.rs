@@ -16,6 +16,7 @@
 //! This crate is internal: users depend on `sibcheck`.
 
 mod affinity;
+mod confinement;
 mod contention;
 mod descriptors;
 mod file_use;
@@ -38,6 +39,7 @@ mod tracer;
 mod wakeups;
 
 pub use affinity::CpuPin;
+pub use confinement::{Confinement, NodeConfinement, Refusal};
 pub use file_use::{FileUse, SharedFiles};
 pub use files::StderrTail;
 pub use files::locate;
@@ -108,6 +110,8 @@ pub struct Launch {
     /// The simulated clock and randomness of the program. All calls must then be made by the thread
     /// that called [`Process::spawn`]. `None`: it uses the machine's clock.
     pub tracing: Option<Tracing>,
+    /// Where it may write. It then also gets a `TMPDIR` of its own. `None`: anywhere.
+    pub confinement: Option<NodeConfinement>,
 }
 
 /// The outcome of waiting for a program to become idle.
@@ -144,6 +148,17 @@ pub enum WaitOutcome {
     Silent,
     /// No timeout would be long enough: the program is paused, or idle until it gets new input.
     ForEver,
+}
+
+/// What the confinement of a program has to do with its death.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ConfinementRole {
+    /// Nothing.
+    None,
+    /// It may have refused something that was not seen.
+    Unknown,
+    /// This refusal is the cause.
+    Cause(Refusal),
 }
 
 /// A failure of an external program. Every message names the node, what happened and what to do about it.
@@ -231,6 +246,8 @@ pub enum ExternalError {
         stderr_tail: StderrTail,
         /// The file with its stderr.
         stderr_file: PathBuf,
+        /// What its confinement has to do with it.
+        confinement: ConfinementRole,
     },
     /// The program is running but has closed its stdin or stdout.
     #[error(

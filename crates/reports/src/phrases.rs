@@ -122,16 +122,19 @@ fn subject_flags(proof: &Proof, result: &SubjectResult) -> String {
         let bin = shell_words::quote(&program.command_line);
         format!(" --bin {bin}{}", program.names_flag)
     });
-    result.basis.profile.clone().or(bin).unwrap_or_default() + upgrade_flag(proof, result)
+    result.basis.profile.clone().or(bin).unwrap_or_default() + &start_flags(proof, result)
 }
 
-/// The flag that gives the old program, if a proof needs it.
-fn upgrade_flag<'r>(proof: &Proof, result: &'r SubjectResult) -> &'r str {
-    let program = result
-        .program
-        .as_ref()
-        .filter(|_| proof.shrunk.plan.has_upgrades());
-    program.map_or("", |program| &program.upgrade_flag)
+/// The flags that say how the program is started, with the old program if a proof needs it.
+fn start_flags(proof: &Proof, result: &SubjectResult) -> String {
+    let Some(program) = &result.program else {
+        return String::new();
+    };
+    if proof.shrunk.plan.has_upgrades() {
+        format!("{}{}", program.start_flags, program.upgrade_flag)
+    } else {
+        program.start_flags.clone()
+    }
 }
 
 /// The command that keeps the shrunk plan as a regression test of a program.
@@ -141,7 +144,7 @@ pub(super) fn keep_command(proof: &Proof, result: &SubjectResult) -> Option<Stri
     }
     let program = result.program.as_ref()?;
     let bin = || format!(" --bin {}", shell_words::quote(&program.command_line));
-    let flags = result.basis.profile.clone().unwrap_or_else(bin) + upgrade_flag(proof, result);
+    let flags = result.basis.profile.clone().unwrap_or_else(bin) + &start_flags(proof, result);
     command_on_file(proof, "keep", &flags, PLAN_FILE)
 }
 

@@ -11,6 +11,7 @@ use std::{
 };
 
 use sibcheck_base::{interrupt::EndSignal, outside};
+use sibcheck_campaign::RunError;
 use sibcheck_checkers::Outcome;
 use sibcheck_engine::KeptState;
 
@@ -137,6 +138,20 @@ impl std::fmt::Display for Failure {
 }
 
 impl std::error::Error for Failure {}
+
+impl From<RunError> for Failure {
+    fn from(error: RunError) -> Self {
+        let exit = match error {
+            RunError::Machine(_) | RunError::Interrupted => Exit::Machine,
+            RunError::Refused(_) => Exit::Usage,
+            RunError::OutsideState(_) => Exit::Inconclusive,
+        };
+        Self {
+            exit,
+            message: error.to_string(),
+        }
+    }
+}
 
 impl Failure {
     /// The same with the file that it is about before its message.

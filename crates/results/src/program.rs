@@ -21,6 +21,9 @@ pub struct ProgramFigures {
     /// The flag `--upgrade-from` after a space, if it was given.
     #[serde(default)]
     pub upgrade_flag: String,
+    /// The given flags that `replay` and `keep` need to start it, each after a space.
+    #[serde(default)]
+    pub start_flags: String,
     /// The further flags with which `replay` runs a scenario on it, each after a space.
     #[serde(default)]
     pub scenario_flags: String,

@@ -55,6 +55,7 @@ impl Scratch {
             tracing: None,
             name: "n1".to_owned(),
             guard: None,
+            confinement: None,
         }
     }
 }

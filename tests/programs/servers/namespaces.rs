@@ -34,6 +34,7 @@ fn at_node(cluster: &Namespaces, node: usize, argv: &[&str]) -> Command {
         stderr_file: PathBuf::new(),
         name: String::new(),
         guard: None,
+        confinement: None,
         interrupt: sibcheck_base::interrupt::Interrupt::default(),
         tracing: None,
     };

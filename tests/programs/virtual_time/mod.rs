@@ -58,6 +58,7 @@ impl TracedProgram {
             stderr_file: folder.join("stderr"),
             name: name.to_owned(),
             guard: None,
+            confinement: None,
             interrupt: Interrupt::default(),
             tracing: Some(Tracing {
                 seed,

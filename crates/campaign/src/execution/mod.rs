@@ -60,7 +60,7 @@ pub struct Campaign {
     /// What repeats the latest failure.
     pub origin: Option<FailureOrigin>,
     /// The error of the operating system that has ended it, if any.
-    pub error: Option<String>,
+    pub error: Option<RunError>,
     /// What ends it.
     pub rule: StopRule,
     /// The maximum number of parallel runs. In real time there is only one.
@@ -519,8 +519,8 @@ impl<S: Subject> pool::TaskSource for RunningQueue<'_, S> {
                 (self.on_run)(campaign.counted_runs(), campaign.other_runs);
             }
             Err(RunError::Interrupted) => {}
-            Err(RunError::Machine(why)) => {
-                campaign.error = Some(why);
+            Err(error) => {
+                campaign.error = Some(error);
                 campaign.phase = CampaignPhase::Ended;
             }
         }

@@ -1,9 +1,10 @@
 //! Turns invalid output and errors of processes into failures of nodes.
 
-use sibcheck_process::ExternalError;
+use sibcheck_process::{ConfinementRole, ExternalError};
 
 use super::{
-    FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, deviations::excerpt, framing::MalformedText,
+    FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, confinement, deviations::excerpt,
+    framing::MalformedText,
 };
 
 /// An invalid line of a node's output.
@@ -75,9 +76,13 @@ pub(super) fn of_process(error: &ExternalError) -> NodeFailure {
         _ => None,
     };
     let failure = NodeFailure::with_message(kind, error.to_string(), log);
-    if error.is_of_machine() {
-        failure.of_machine()
-    } else {
-        failure
+    match error {
+        ExternalError::Died { confinement, .. } => match confinement {
+            ConfinementRole::None => failure,
+            ConfinementRole::Unknown => failure.with_note(confinement::UNSEEN_REFUSAL),
+            ConfinementRole::Cause(refusal) => confinement::caused_by(failure, refusal),
+        },
+        _ if error.is_of_machine() => failure.of_machine(),
+        _ => failure,
     }
 }

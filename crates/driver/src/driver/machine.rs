@@ -1,5 +1,6 @@
 //! Applies the [`Machine`] of a plan to the processes of its nodes.
 
+use sibcheck_campaign::Blame;
 use sibcheck_process::{Leaks, SpawnOptions, Tracing, WorkTimes};
 use sibcheck_simulator::{
     nodes::Output,
@@ -139,7 +140,7 @@ pub(super) fn with_date(failure: NodeFailure, date: Date) -> NodeFailure {
     );
     let text = failure.to_string();
     let has_other_cause = LOAD_ERRORS.iter().any(|error| text.contains(error));
-    if !is_of_start || has_other_cause {
+    if !is_of_start || has_other_cause || failure.blame() == Blame::Refusal {
         return failure;
     }
     failure.with_note(&format!("its clock started at {date}; if it needs another date, as for a new certificate, pass --date now"))

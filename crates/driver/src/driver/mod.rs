@@ -19,6 +19,7 @@
 mod advance;
 mod bursts;
 mod clients;
+mod confinement;
 mod conversation;
 mod delivery;
 mod deviations;

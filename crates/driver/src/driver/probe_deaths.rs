@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use sibcheck_base::registry::lock;
+use sibcheck_campaign::Blame;
 
 use super::{FailureKind, NodeFailure, deviations::excerpt};
 
@@ -26,7 +27,8 @@ impl ProbeDeaths {
         let text = failure.clone().without_place().to_string();
         let mut deaths = lock(&self.0);
         let is_new = deaths.iter().all(|death| death.failure != text);
-        if failure.kind() == FailureKind::Death && is_new && deaths.len() < MAX_DEATHS {
+        let is_death = failure.kind() == FailureKind::Death && failure.blame() != Blame::Refusal;
+        if is_death && is_new && deaths.len() < MAX_DEATHS {
             deaths.push(Death {
                 failure: text,
                 last_request,

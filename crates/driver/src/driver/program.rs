@@ -2,12 +2,13 @@
 
 use std::{
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::Duration,
 };
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_process::{ExternalError, Launch, locate};
+use sibcheck_base::{files::create_folder, interrupt::Interrupt};
+use sibcheck_campaign::Blame;
+use sibcheck_process::{Confinement, ExternalError, Launch, NodeConfinement, locate};
 use sibcheck_simulator::workloads::Dialect;
 
 use super::{NodeFailure, WorkingFiles, failures, names::NodeNames};
@@ -45,6 +46,10 @@ pub struct Program {
     pub interrupt: Interrupt,
     /// What its nodes get from the working directory. Clones share what is learned about that.
     pub files: Arc<WorkingFiles>,
+    /// Where its nodes may write. Clones share what they have done there.
+    pub confinement: Arc<Confinement>,
+    /// The first failure in a probe that a refusal has caused. No later probe or run would mean anything.
+    pub refusal: Arc<OnceLock<NodeFailure>>,
 }
 
 impl Program {
@@ -66,14 +71,16 @@ impl Program {
         folder: PathBuf,
         stderr_file: PathBuf,
     ) -> Result<Launch, ExternalError> {
-        let variables = self
-            .files
-            .provide(&folder)
-            .map_err(|source| ExternalError::Create {
-                name: name.to_owned(),
-                path: folder.clone(),
-                source,
-            })?;
+        let not_created = |source| ExternalError::Create {
+            name: name.to_owned(),
+            path: folder.clone(),
+            source,
+        };
+        let variables = self.files.provide(&folder).map_err(not_created)?;
+        let run_folder = folder.parent().unwrap_or(&folder);
+        let confinement = create_folder(run_folder)
+            .and_then(|()| NodeConfinement::new(&self.confinement, run_folder))
+            .map_err(not_created)?;
         Ok(Launch {
             argv: self.argv.clone(),
             folder,
@@ -83,6 +90,7 @@ impl Program {
             guard: self.guard.clone(),
             interrupt: self.interrupt.clone(),
             tracing: None,
+            confinement: Some(confinement),
         })
     }
 
@@ -100,8 +108,8 @@ impl Program {
     /// Names the files that a node lacked in its failure, if it has died at its start.
     pub(crate) fn with_missing_files(&self, failure: NodeFailure) -> NodeFailure {
         match self.files.advice() {
-            Some(advice) => failure.with_note(&advice),
-            None => failure,
+            Some(advice) if failure.blame() == Blame::Node => failure.with_note(&advice),
+            _ => failure,
         }
     }
 
@@ -121,6 +129,8 @@ impl Program {
             strict: false,
             interrupt: Interrupt::default(),
             files: Arc::default(),
+            confinement: Arc::default(),
+            refusal: Arc::default(),
         }
     }
 }

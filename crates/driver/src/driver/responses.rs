@@ -7,7 +7,7 @@ use sibcheck_base::{outside::Outside, sorting::Gather as _};
 use sibcheck_checkers::history::Operation;
 use sibcheck_simulator::workloads::{Codec as _, Workload};
 
-use super::{Deviation, External, FailureKind, deviations, member::Member};
+use super::{Deviation, External, FailureKind, confinement, deviations, member::Member};
 
 /// The remedy for a silent node.
 const EXPECTATION: &str = "it should answer every request";
@@ -57,6 +57,8 @@ impl<W: Workload> External<'_, W> {
         if self.failure.is_some() || sent.is_none_or(|sent| sent.answered) {
             return;
         }
+        let process = self.members[node as usize].process.as_ref();
+        self.failure = process.and_then(confinement::check_silence);
         self.members[node as usize].unanswered += 1;
         let name = &self.names[node as usize];
         // A node may be unable to respond if it is partitioned or waits for a delayed message.

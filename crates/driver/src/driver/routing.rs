@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::failures;
+use super::{confinement, failures};
 use crate::{big_integers, services::Services};
 
 use super::{
@@ -42,6 +42,12 @@ impl<W: Workload> External<'_, W> {
         out: &mut Vec<Output<Packet>>,
     ) {
         self.record_log(node);
+        if !ended
+            && let Some(process) = &mut self.members[node as usize].process
+            && let Some(failure) = confinement::check_output(process, lines)
+        {
+            self.failure.get_or_insert(failure);
+        }
         let lines = match lines {
             [before @ .., last] if ended && !last.ended && parse::objects(&last.bytes).is_err() => {
                 before

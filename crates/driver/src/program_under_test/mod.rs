@@ -32,7 +32,7 @@ use std::{
 };
 
 use sibcheck_base::registry::lock;
-use sibcheck_campaign::{Breach, ObservedRun, Purpose, RunError, Subject};
+use sibcheck_campaign::{Blame, Breach, ObservedRun, Purpose, RunError, Subject};
 use sibcheck_process as process;
 use sibcheck_simulator::plans::{Pacing, Plan, Setup, Time};
 
@@ -217,16 +217,46 @@ impl ProgramUnderTest {
             let failure = observed.node_failure().map(NodeFailure::kind);
             failure == Some(FailureKind::Death) && observed.run.record.steps.is_empty()
         };
-        let mut observed = self.program.files.until_started(
-            || self.run_in_folder(plan, purpose, number, stats),
-            |result| result.as_ref().is_ok_and(has_died),
-        )?;
+        if let Some(error) = self.program.refusal.get().and_then(NodeFailure::as_error) {
+            return Err(error);
+        }
+        let files = &self.program.files;
+        let attempt = || {
+            let observed = self.run_in_folder(plan, purpose, number, stats)?;
+            let blame = observed.node_failure().map(NodeFailure::blame);
+            if blame == Some(Blame::Refusal) {
+                files.try_copies();
+            }
+            Ok(observed)
+        };
+        let mut observed =
+            files.until_started(attempt, |result| result.as_ref().is_ok_and(has_died))?;
+        if let Some(error) = self.error_of(&observed) {
+            return Err(error);
+        }
         if has_died(&observed)
             && let Some(Breach::Node(failure)) = &mut observed.breach
         {
             *failure = self.program.with_missing_files(failure.clone());
         }
         Ok(observed)
+    }
+
+    /// The error for a run whose failure says nothing about the program.
+    fn error_of(&self, observed: &ObservedRun) -> Option<RunError> {
+        if let Some(error) = observed.node_failure().and_then(NodeFailure::as_error) {
+            return Some(error);
+        }
+        if !observed.is_finding() {
+            return None;
+        }
+        self.program
+            .outside_state_error(|| match (observed.run.gravest(), &observed.breach) {
+                (Some(invariant), _) => format!("it violated {}", invariant.name()),
+                (None, breach) => breach
+                    .clone()
+                    .map_or_default(|breach| breach.without_place().to_string()),
+            })
     }
 }
 

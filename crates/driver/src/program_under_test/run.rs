@@ -14,7 +14,8 @@ use sibcheck_base::{
     outside,
 };
 use sibcheck_campaign::{
-    Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject as _, check_run, logs::LogViolation,
+    Blame, Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject as _, check_run,
+    logs::LogViolation,
 };
 use sibcheck_checkers::{Claim, Outcome, collections, history::Status};
 use sibcheck_process::CpuPin;
@@ -238,8 +239,8 @@ impl ProgramUnderTest {
             sites.add_run(plan, &run, &nodes.file_operations, counts.cost);
         }
         let (of_machine, mut breach) = match breach {
-            Some(Breach::Node(failure)) if failure.is_of_machine() => {
-                (Some(failure.without_place()), None)
+            Some(Breach::Node(failure)) if failure.blame() == Blame::Machine => {
+                (failure.as_error(), None)
             }
             breach => (None, breach.or_else(|| Breach::of_recovery(&run))),
         };
@@ -277,7 +278,7 @@ impl ProgramUnderTest {
         self.program.find_data(&folder, plan.nodes);
         stats.merge(counts);
         let node_failed = !is_interrupted
-            && matches!(&breach, Some(Breach::Node(failure)) if failure.kind() != FailureKind::Restless);
+            && matches!(&breach, Some(Breach::Node(failure)) if failure.kind() != FailureKind::Restless && failure.blame() == Blame::Node);
         let keeps_folder = is_search && node_failed;
         if !keeps_folder {
             breach = breach.map(Breach::without_place);
@@ -286,10 +287,10 @@ impl ProgramUnderTest {
         if is_interrupted {
             return Err(RunError::Interrupted);
         }
-        if let Some(failure) = of_machine
+        if let Some(error) = of_machine
             && run.history.verdict().outcome != Outcome::Violated
         {
-            return Err(RunError::Machine(failure.to_string()));
+            return Err(error);
         }
         if is_search && quiet_period.is_none() || self.log_checks.is_of_replay {
             self.log_checks.add(&log_counts);
@@ -330,7 +331,7 @@ fn gravest(
     run: &runner::Run,
 ) -> Option<Breach> {
     let is_decisive = |failure: &NodeFailure| {
-        failure.is_of_machine()
+        failure.blame() != Blame::Node
             || failure.kind() == FailureKind::Interrupted
             || run.steps.is_empty()
     };

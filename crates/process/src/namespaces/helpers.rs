@@ -28,11 +28,11 @@ use rustix::{
 };
 
 use super::{
-    EXIT_TIMEOUT, NAMESPACE_COMMAND,
+    END_OF_PLACES, EXIT_TIMEOUT, NAMESPACE_COMMAND, PRIVATE_FOLDER,
     links::{self, Host},
     mounts,
 };
-use crate::{now, threads::numeric_entries};
+use crate::{confinement::restrict_this_thread, now, threads::numeric_entries};
 
 /// The environment variable with a node's own address.
 const ADDRESS_VARIABLE: &str = "SIBCHECK_ADDRESS";
@@ -68,17 +68,21 @@ pub fn run_namespace_helper(arguments: &[OsString]) -> i32 {
             network,
             address,
             addresses,
-            program,
-            arguments @ ..,
-        ] if role == "launch" => {
+            rest @ ..,
+        ] if role == "launch"
+            && let Some(end) = rest.iter().position(|word| word == END_OF_PLACES)
+            && let (places, [_, program, arguments @ ..]) = rest.split_at(end) =>
+        {
             let mut command = Command::new(program);
             command.args(arguments);
             command.envs([(ADDRESS_VARIABLE, address), (ADDRESSES_VARIABLE, addresses)]);
-            return launch(supervisor, network, host_name, command).unwrap_or_else(|error| {
-                // This is the node's log.
-                let _ = writeln!(io::stderr(), "sibcheck: failed to start the node: {error}");
-                NOT_EXECUTED
-            });
+            return launch(supervisor, network, host_name, places, command).unwrap_or_else(
+                |error| {
+                    // This is the node's log.
+                    let _ = writeln!(io::stderr(), "sibcheck: failed to start the node: {error}");
+                    NOT_EXECUTED
+                },
+            );
         }
         _ => Err(io::ErrorKind::InvalidInput.into()),
     };
@@ -251,11 +255,12 @@ fn network_of(pid: u32) -> Option<u64> {
 }
 
 /// Runs a node's program in the namespaces of the cluster, and in the network namespace that the supervisor has open under
-/// this descriptor. Returns its exit code as a shell does.
+/// this descriptor. The program may write only in the `places`, if there are any. Returns its exit code as a shell does.
 fn launch(
     supervisor: &OsStr,
     network: &OsStr,
     host_name: &OsStr,
+    places: &[OsString],
     mut command: Command,
 ) -> io::Result<i32> {
     let supervisor = Path::new("/proc").join(supervisor);
@@ -273,6 +278,11 @@ fn launch(
     env::set_current_dir(folder)?;
     if !host_name.is_empty() {
         mounts::hide_machine(&host_name.to_string_lossy(), &mut command)?;
+    }
+    if !places.is_empty() {
+        let mut places: Vec<&Path> = places.iter().map(Path::new).collect();
+        places.extend((!host_name.is_empty()).then_some(Path::new(PRIVATE_FOLDER)));
+        restrict_this_thread(&places)?;
     }
     let status = command.status()?;
     Ok(status.code().unwrap_or(128 + status.signal().unwrap_or(0)))

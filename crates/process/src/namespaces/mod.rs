@@ -54,6 +54,9 @@ pub(crate) const PRIVATE_FOLDER: &str = "/dev/shm";
 #[allow(dead_code, reason = "some builds have neither helpers nor a tracer")]
 pub(crate) const NODE_FOLDER: &str = "/dev/shm/node";
 
+/// The argument of a launcher that follows the places where its node may write. Without any, the node is not confined.
+const END_OF_PLACES: &str = "--";
+
 /// The largest packet on a relayed link.
 const MTU: u16 = u16::MAX;
 
@@ -191,7 +194,14 @@ impl Namespaces {
             own.unwrap_or_default(),
             addresses.join(","),
         ];
-        launch.argv.splice(..0, launcher);
+        let mut places = Vec::new();
+        if let Some(confinement) = &mut launch.confinement {
+            confinement.is_left_to_launcher = true;
+            let paths = confinement.writable_places().into_iter().flatten();
+            places.extend(paths.filter_map(Path::to_str).map(str::to_owned));
+        }
+        places.push(END_OF_PLACES.to_owned());
+        launch.argv.splice(..0, launcher.into_iter().chain(places));
         Ok(launch)
     }
 

@@ -9,9 +9,12 @@ use nix::{
 };
 
 use super::{NODE_FOLDER, PRIVATE_FOLDER, address_of};
-use crate::{DATA_DIR_VARIABLE, guardian::RUN_VARIABLE};
+use crate::{DATA_DIR_VARIABLE, guardian::RUN_VARIABLE, launch::TMPDIR};
 
 const HOSTS: &str = "/etc/hosts";
+
+/// Where a node in virtual time keeps temporary files.
+const TEMPORARY_FOLDER: &str = "/dev/shm/tmp";
 
 fn mount_private_folder() -> nix::Result<()> {
     mount(
@@ -59,7 +62,9 @@ pub(super) fn hide_machine(name: &str, command: &mut Command) -> io::Result<()> 
     mount_private_folder()?;
     fs::create_dir(NODE_FOLDER)?;
     bind(".", NODE_FOLDER)?;
+    fs::create_dir(TEMPORARY_FOLDER)?;
     command
+        .env(TMPDIR, TEMPORARY_FOLDER)
         .env(DATA_DIR_VARIABLE, NODE_FOLDER)
         .env("PWD", NODE_FOLDER)
         .env_remove("OLDPWD")

@@ -5,6 +5,7 @@ mod deadline;
 mod empty_reads;
 mod ending;
 mod pipes;
+mod refusals;
 mod traced;
 mod untraced;
 
@@ -26,12 +27,14 @@ use sibcheck_base::interrupt::Interrupt;
 
 use super::{
     DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, SpawnOptions,
-    StderrFile, StdoutLine,
+    StderrFile, StdoutLine, Tracing,
+    confinement::{ConfinedThread, NodeConfinement, NodeTemporary},
     contention::Contention,
     descriptors,
     files::{locate, read_stderr_tail},
     guardian::Guardian,
     idle::{self, Activity, IdleDetector, PidBaseline},
+    launch::TMPDIR,
     lines::{LineSplitter, MAX_SILENT_LOG_BYTES, Storm},
     namespaces, now,
     tracer::Tracer,
@@ -111,6 +114,10 @@ pub struct Process {
     status: Option<ExitStatus>,
     /// Aborts every wait for the program once it is raised.
     interrupt: Interrupt,
+    _temporary: Option<NodeTemporary>,
+    /// The thread that has started it, if that was confined.
+    thread: Option<ConfinedThread>,
+    confinement: Option<NodeConfinement>,
 }
 
 impl fmt::Debug for Process {
@@ -150,6 +157,12 @@ impl Process {
         }
         let mut command = launch.command(&executable, &folder, options);
         command.args(arguments).stderr(stderr);
+        let temporary = launch.create_temporary(&folder)?;
+        if let Some(temporary) = &temporary
+            && !options.sets_variable(TMPDIR)
+        {
+            command.env(TMPDIR, temporary.path());
+        }
         let guardian = launch.guard.as_deref().and_then(Guardian::of_this_process);
         if let Some(guardian) = guardian {
             let (name, token) = guardian.env_variable();
@@ -161,7 +174,7 @@ impl Process {
             program: program.clone(),
             source,
         };
-        let mut child = command.spawn().map_err(spawn_error)?;
+        let (mut child, thread) = launch.start(command).map_err(spawn_error)?;
         let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(spawn_error(io::ErrorKind::BrokenPipe.into()));
         };
@@ -201,16 +214,13 @@ impl Process {
             reaped: false,
             status: None,
             interrupt: launch.interrupt.clone(),
+            _temporary: temporary,
+            thread,
+            confinement: launch.confinement.clone(),
         };
         // From here on an error drops the process, which kills it.
         if let Some(tracing) = launch.tracing {
-            let tracer = if cfg!(target_os = "linux") && !crate::supported() {
-                Err(io::Error::other(
-                    "/proc is missing, or does not show whether a program is idle",
-                ))
-            } else {
-                Tracer::seize(process.id(), tracing, options, &launch.stderr_file, &folder)
-            };
+            let tracer = process.seize(tracing, options, &folder);
             let tracer = tracer.map_err(|source| process.system_error(Self::TRACE, source))?;
             process.tracer = Some(tracer);
         }
@@ -218,6 +228,19 @@ impl Process {
             .prepare(&folder, baseline)
             .map_err(|source| process.system_error("watch the process", source))?;
         Ok(process)
+    }
+
+    fn seize(&self, tracing: Tracing, options: &SpawnOptions, folder: &Path) -> io::Result<Tracer> {
+        if cfg!(target_os = "linux") && !crate::supported() {
+            return Err(io::Error::other(
+                "/proc is missing, or does not show whether a program is idle",
+            ));
+        }
+        let mut tracer = Tracer::seize(self.id(), tracing, options, &self.stderr_file, folder)?;
+        if let Some(confinement) = &self.confinement {
+            tracer.watch_outside(confinement, self.thread.as_ref().map(|thread| thread.id));
+        }
+        Ok(tracer)
     }
 
     fn prepare(&mut self, folder: &Path, baseline: PidBaseline) -> io::Result<()> {
@@ -464,6 +487,7 @@ impl Process {
             status: self.status,
             stderr_tail: read_stderr_tail(&self.stderr_file),
             stderr_file: self.stderr_file.clone(),
+            confinement: self.role_of_confinement(),
         }
     }
 

@@ -5,6 +5,7 @@ use std::{io, path::Path, process::Command};
 use sibcheck_base::node_clock::NodeClock;
 
 use super::{FileSite, KnownActivity, Leaks, Tracing};
+use crate::{NodeConfinement, confinement::Refusals};
 
 /// An uninhabited type, since no program can be traced here.
 #[derive(Debug)]
@@ -47,6 +48,18 @@ impl Tracer {
             io::ErrorKind::Unsupported,
             "virtual time needs Linux on x86-64 or 64-bit ARM, and the feature virtual-time",
         ))
+    }
+
+    pub(crate) fn watch_outside(&mut self, _: &NodeConfinement, _: Option<u32>) {
+        match *self {}
+    }
+
+    pub(crate) fn refusals(&self) -> Option<&Refusals> {
+        match *self {}
+    }
+
+    pub(crate) fn refusals_mut(&mut self) -> Option<&mut Refusals> {
+        match *self {}
     }
 
     pub(crate) fn now(&self) -> u64 {

@@ -193,7 +193,7 @@ impl ProbeResults {
             Ok(DialectSupport::NoResponse) => NO_RESPONSE.to_owned(),
             Err(ProbeError::NotStarted(failure)) => return Err(failure),
             Err(ProbeError::Failed(failure))
-                if failure.kind() == FailureKind::Interrupted || failure.is_of_machine() =>
+                if failure.kind() == FailureKind::Interrupted || failure.as_error().is_some() =>
             {
                 return Err(failure);
             }

@@ -34,6 +34,7 @@ pub use vocabulary::Problem;
 use std::{collections::BTreeSet, fs, time::Duration};
 
 use sibcheck_base::files::remove_folder;
+use sibcheck_campaign::Blame;
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
     plans::{Setup, Time},
@@ -220,6 +221,15 @@ impl Prober {
             if had_old_data {
                 continue;
             }
+            if let Err(ProbeError::NotStarted(failure) | ProbeError::Failed(failure)) = &result
+                && failure.blame() == Blame::Refusal
+            {
+                if self.program.files.try_copies() {
+                    continue;
+                }
+                let failure = self.program.refusal.get_or_init(|| failure.clone());
+                return Err(ProbeError::NotStarted(failure.clone()));
+            }
             match &result {
                 Err(ProbeError::NotStarted(failure)) => {
                     self.deaths.record(failure, None);
@@ -241,8 +251,8 @@ impl Prober {
     }
 
     fn start(&mut self) -> Result<ProbeCluster, ProbeError> {
-        if let Some(death) = &self.sporadic_death {
-            return Err(ProbeError::NotStarted(death.clone()));
+        if let Some(failure) = self.program.refusal.get().or(self.sporadic_death.as_ref()) {
+            return Err(ProbeError::NotStarted(failure.clone()));
         }
         let program = self.program.clone();
         let mut start_with = |needs_ids| {
@@ -298,7 +308,9 @@ impl Prober {
         if self.simulated {
             failure = super::machine::with_date(failure, self.setup.machine().date);
         }
-        Err(ProbeError::NotStarted(failure))
+        Err(ProbeError::NotStarted(
+            program.unless_state_is_outside(failure),
+        ))
     }
 
     /// The response timeout on the cluster's clock.

@@ -173,6 +173,17 @@ impl WorkingFiles {
         has_found
     }
 
+    /// Gives later nodes copies after a refusal, if they have none: a launcher that finds the user's project above a node's
+    /// folder runs the node there. Returns whether that has changed anything.
+    pub(crate) fn try_copies(&self) -> bool {
+        let mut needs = lock(&self.needs);
+        let is_untried = needs.stage == FolderStage::Empty && !needs.is_final;
+        if is_untried {
+            needs.stage = FolderStage::Small;
+        }
+        is_untried
+    }
+
     /// Starts nodes with `attempt`, and again whenever that changes which files they get. Returns the last result, or a
     /// death that did not repeat with the same files.
     pub(crate) fn until_started<T>(

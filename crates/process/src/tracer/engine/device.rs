@@ -59,7 +59,7 @@ impl Device {
         let mut reader = File::options()
             .read(true)
             .custom_flags(nix::libc::O_NONBLOCK)
-            .open(path_of(&self.0))
+            .open(path_of(&self.0, std::process::id()))
             .ok()?;
         let mut word = [0; 8];
         reader.read_exact(&mut word).ok()?;
@@ -81,7 +81,7 @@ fn named_pipe(path: &str) -> io::Result<(PipeReader, PipeWriter)> {
     Ok((end(OFlags::RDONLY)?.into(), end(OFlags::WRONLY)?.into()))
 }
 
-/// The path by which any process of this user opens a descriptor of ours.
-pub(super) fn path_of(descriptor: &impl AsRawFd) -> String {
-    format!("/proc/{}/fd/{}", std::process::id(), descriptor.as_raw_fd())
+/// The path by which a process opens a descriptor of ours, if it may inspect this thread of ours.
+pub(super) fn path_of(descriptor: &impl AsRawFd, thread: u32) -> String {
+    format!("/proc/{thread}/fd/{}", descriptor.as_raw_fd())
 }

@@ -20,6 +20,9 @@ impl Tracer {
     /// Gives a starting program simulated random bytes, and code to read the simulated clock without a stop; if the
     /// latter fails, hides the vDSO.
     pub(super) fn set_up_after_exec(&mut self, tid: i32) -> Result<(), Errno> {
+        if let Some(refusals) = self.refusals_mut() {
+            refusals.has_gone_on = true;
+        }
         let registers = Registers::of(tid)?;
         if registers.is_32_bit() {
             // Its memory is laid out differently.

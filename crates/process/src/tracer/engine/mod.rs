@@ -68,7 +68,7 @@ use sibcheck_base::{
 };
 
 use super::{FileSite, Leaks, Tracing};
-use crate::SpawnOptions;
+use crate::{NodeConfinement, SpawnOptions, confinement::Refusals};
 pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 use descriptors::Descriptors;
@@ -84,7 +84,9 @@ use rules::Rules;
 use scheduling::RunQueue;
 use stops::Stop;
 use storage::Storage;
-use syscalls::{CrashPoint, ExitHandler, FailingDisk, Filter, RandomDevices, Sites, Sockets};
+use syscalls::{
+    CrashPoint, ExitHandler, FailingDisk, Filter, Outside, RandomDevices, Sites, Sockets,
+};
 pub(crate) use syscalls::{awaits_event, blocks_indefinitely};
 use thread::{Thread, ThreadState, Threads};
 use time::ClockReads;
@@ -147,6 +149,10 @@ pub(crate) struct Tracer {
     storage: Option<Storage>,
     /// The files that it has read, if they are recorded.
     read_files: Option<crate::SharedFiles>,
+    /// What it has done outside its folder, if it is confined.
+    outside: Option<Outside>,
+    /// The thread of ours through whose folder in `/proc` it opens our descriptors.
+    descriptor_owner: u32,
     crash_point: CrashPoint,
     disk: FailingDisk,
     sites: Sites,
@@ -211,6 +217,8 @@ impl Tracer {
             folder: Folder::new(folder, rules.has_launcher)?,
             storage,
             read_files: options.file_use.as_ref().map(|files| files.read.clone()),
+            outside: None,
+            descriptor_owner: std::process::id(),
             crash_point: CrashPoint::None,
             disk: FailingDisk::default(),
             sites: Sites::default(),
@@ -219,6 +227,22 @@ impl Tracer {
         tracer.add_thread(root, Thread::new(root, root, VISIBLE_CPU_MASK));
         tracer.set_state(root, ThreadState::Running);
         Ok(tracer)
+    }
+
+    /// Watches what a confined program does outside its folder. `thread` has started it, if that is confined too.
+    pub(crate) fn watch_outside(&mut self, confinement: &NodeConfinement, thread: Option<u32>) {
+        self.outside = Some(Outside::new(confinement.clone(), self.rules.has_launcher));
+        self.descriptor_owner = thread.unwrap_or(self.descriptor_owner);
+    }
+
+    /// The pending refusals of a confined program.
+    pub(crate) fn refusals(&self) -> Option<&Refusals> {
+        Some(&self.outside.as_ref()?.refusals)
+    }
+
+    /// Does the same as [`Tracer::refusals`], so that they can be changed.
+    pub(crate) fn refusals_mut(&mut self) -> Option<&mut Refusals> {
+        Some(&mut self.outside.as_mut()?.refusals)
     }
 
     /// Starts the log of the program whose files are in `folder`, if logs were asked for.
@@ -349,6 +373,9 @@ impl Tracer {
         self.watchers.on_idle(inputs > 0, is_held);
         self.reset_clock_reads(outputs > 0);
         self.work.on_idle();
+        if let Some(outside) = &mut self.outside {
+            outside.is_serving |= outputs > 0;
+        }
         if self.sockets.take_overflow() {
             self.leaks.calls.insert(super::DROPPED_PACKETS);
         }

@@ -26,7 +26,7 @@ use sibcheck_simulator::{plans::Machine, simulation::Leadership};
 use crate::{
     big_integers,
     driver::{
-        FailureKind, INITIATOR, NodeFailure, Program, deviations,
+        FailureKind, INITIATOR, NodeFailure, Program, confinement, deviations,
         envelope::MessageIds,
         machine::{probe_tracing, spawn_options},
         parse,
@@ -314,7 +314,14 @@ impl ProbeCluster {
         while self.responses.is_empty() && self.step(until)? {
             self.responses.retain(|id, _| *id >= first);
         }
-        Ok(self.responses.pop_first().map(|(_, response)| response))
+        let mut processes = self.members.iter().map(|member| &member.node.process);
+        match self.responses.pop_first() {
+            Some((_, response)) => Ok(Some(response)),
+            None => match processes.find_map(confinement::check_silence) {
+                Some(failure) => Err(ProbeError::Failed(failure)),
+                None => Ok(None),
+            },
+        }
     }
 
     /// Runs the cluster for this long on its clock. Returns early if no events are left.
@@ -486,6 +493,9 @@ impl ProbeCluster {
         let mut unfinished = Vec::new();
         if idle.is_ok() {
             member.node.take_unfinished(&mut unfinished);
+            if let Some(failure) = confinement::check_output(&mut member.node.process, lines) {
+                return Err(ProbeError::Failed(failure));
+            }
         }
         for line in lines.iter().chain(&unfinished) {
             for message in self.members[node]

@@ -56,14 +56,11 @@ impl Tracer {
         let Some(files) = &self.read_files else {
             return;
         };
-        let is_read_only = |position| {
-            call.syscall.int(position).cast_signed() & (libc::O_ACCMODE | libc::O_PATH)
-                == libc::O_RDONLY
-        };
         let is_read = match call.name {
-            "open" => is_read_only(1),
-            "openat" => is_read_only(2),
-            name => matches!(name, "read" | "readv" | "pread64" | "preadv" | "preadv2"),
+            "open" | "openat" => {
+                open_flags(call) & (libc::O_ACCMODE | libc::O_PATH) == libc::O_RDONLY
+            }
+            name => READS.contains(&name),
         };
         if is_read
             && let Some(file) = Change::of(call).file.within(&self.folder, call.tid)
@@ -103,6 +100,19 @@ impl Tracer {
             .storage
             .extend(storage.unknown().map(str::to_owned));
         Some(result)
+    }
+}
+
+/// The calls that read from their first argument.
+pub(super) const READS: [&str; 5] = ["read", "readv", "pread64", "preadv", "preadv2"];
+
+/// The flags with which a call opens a file; none for any other call.
+pub(super) fn open_flags(call: &Call) -> i32 {
+    match call.name {
+        "open" => call.syscall.int(1).cast_signed(),
+        "openat" => call.syscall.int(2).cast_signed(),
+        "creat" => libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC,
+        _ => 0,
     }
 }
 

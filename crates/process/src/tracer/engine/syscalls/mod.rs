@@ -15,6 +15,7 @@ mod io;
 mod machine;
 mod mappings;
 mod operands;
+mod outside;
 mod random;
 mod row;
 mod short_write;
@@ -49,6 +50,7 @@ use super::{
 pub(super) use disk_errors::FailingDisk;
 pub(super) use files::CrashPoint;
 pub(super) use filter::Filter;
+pub(super) use outside::Outside;
 pub(super) use random::RandomDevices;
 pub(super) use sites::Sites;
 pub(super) use socket_options::Sockets;
@@ -243,7 +245,8 @@ impl Tracer {
         } else if let Some(row) = table::find(call.syscall.number) {
             call.name = row.name;
             self.record_read(&call);
-            (row.handler)(self, &call)?
+            let action = (row.handler)(self, &call)?;
+            outside::watch(self, &call, action)
         } else {
             // A filter of the program's own has stopped it.
             EntryAction::Pass

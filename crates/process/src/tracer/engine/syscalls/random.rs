@@ -58,16 +58,22 @@ pub(super) fn new_descriptor(call: &Call) -> Decision {
             .random_devices
             .reserved
             .insert(descriptor, reserved.into());
-        if tracer
-            .random_devices
-            .filtered
-            .insert((call.process, descriptor))
-            && !tracer.add_filter(call, &descriptor_filter(descriptor))?
-        {
+        if !stop_at_reads(tracer, call, descriptor)? {
             tracer.leaks.calls.insert("open of /dev/urandom");
         }
         Ok(None)
     }))
+}
+
+/// Makes the reads of a descriptor stop in the process of a thread that is at the exit of a call. Returns false if that has failed.
+pub(super) fn stop_at_reads(
+    tracer: &mut Tracer,
+    call: &Call,
+    descriptor: u32,
+) -> nix::Result<bool> {
+    let filtered = &mut tracer.random_devices.filtered;
+    Ok(!filtered.insert((call.process, descriptor))
+        || tracer.add_filter(call, &descriptor_filter(descriptor))?)
 }
 
 /// A read into one buffer.

@@ -71,7 +71,7 @@ pub(super) fn timerfd_create(tracer: &mut Tracer, call: &Call) -> Decision {
         .timers
         .create_timerfd(clock, from_outside.as_deref())
         .map_err(errno)?;
-    let path = name.unwrap_or_else(|| device::path_of(&pipe));
+    let path = name.unwrap_or_else(|| device::path_of(&pipe, tracer.descriptor_owner));
     open_instead(call, &path, flags, Some(pipe))
 }
 
