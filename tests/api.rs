@@ -48,6 +48,7 @@ fn settings() -> Check {
         .log_never("panicked")
         .log_agree("owns (?<key>.*)")
         .log_sometimes("snapshot")
+        .writable("cover")
 }
 
 fn checks<R: Replica>(check: &Check, library: Library) -> Result<(), Box<dyn Error>> {

@@ -155,7 +155,7 @@ pub(crate) fn paths(items: &[String]) -> Result<Vec<PathBuf>, String> {
 pub(crate) fn path_texts(paths: &[PathBuf]) -> Vec<String> {
     paths
         .iter()
-        .map(|path| path.display().to_string())
+        .map(|path| path.to_string_lossy().into_owned())
         .collect()
 }
 

@@ -10,16 +10,13 @@ use std::{
 
 use super::{
     DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, Role, StderrFile, Tap, WorkTimes,
-    confinement::{ConfinedThread, NodeTemporary, spawn_confined},
+    confinement::{ConfinedThread, NodeTemporary, TMPDIR, spawn_confined},
     files::open_for_append,
     tracer,
 };
 
 /// The variables that a program inherits even if its environment is restricted.
 const ALWAYS_INHERITED: [&str; 3] = ["HOME", "PATH", TMPDIR];
-
-/// The environment variable with the folder for temporary files.
-pub(super) const TMPDIR: &str = "TMPDIR";
 
 /// The environment variable with the number of CPUs that a Go program uses.
 const GOMAXPROCS: &str = "GOMAXPROCS";

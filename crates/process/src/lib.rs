@@ -39,7 +39,7 @@ mod tracer;
 mod wakeups;
 
 pub use affinity::CpuPin;
-pub use confinement::{Confinement, NodeConfinement, Refusal};
+pub use confinement::{Confinement, NodeConfinement, Refusal, can_confine};
 pub use file_use::{FileUse, SharedFiles};
 pub use files::StderrTail;
 pub use files::locate;
@@ -158,7 +158,7 @@ pub enum ConfinementRole {
     /// It may have refused something that was not seen.
     Unknown,
     /// This refusal is the cause.
-    Cause(Refusal),
+    Cause(Box<Refusal>),
 }
 
 /// A failure of an external program. Every message names the node, what happened and what to do about it.

@@ -3,6 +3,7 @@
 mod attempts;
 mod causes;
 mod conditional_findings;
+mod confinement;
 mod default_options;
 mod evidence;
 mod harness_effects;

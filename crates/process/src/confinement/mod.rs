@@ -31,6 +31,14 @@ pub(crate) use refusals::{Refusals, mentions_denial};
 use shared_files::SharedFileUse;
 pub(crate) use temporary::NodeTemporary;
 
+/// The environment variable with the folder for temporary files.
+pub(crate) const TMPDIR: &str = "TMPDIR";
+
+/// Whether this system can confine nodes.
+pub fn can_confine() -> bool {
+    kernel::is_available()
+}
+
 /// Where the nodes of one program may write, and what they have done outside their folders.
 #[derive(Debug, Default)]
 pub struct Confinement {
@@ -72,7 +80,7 @@ impl Confinement {
 
     /// Whether the kernel refuses any change. It does not if it is too old, or if everything is writable.
     pub(crate) fn is_enforced(&self) -> bool {
-        kernel::is_available() && !self.is_shared(Path::new("/"))
+        can_confine() && !self.is_shared(Path::new("/"))
     }
 
     /// The first file that has carried state from one run into another, if there is one.

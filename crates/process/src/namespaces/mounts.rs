@@ -9,7 +9,7 @@ use nix::{
 };
 
 use super::{NODE_FOLDER, PRIVATE_FOLDER, address_of};
-use crate::{DATA_DIR_VARIABLE, guardian::RUN_VARIABLE, launch::TMPDIR};
+use crate::{DATA_DIR_VARIABLE, confinement::TMPDIR, guardian::RUN_VARIABLE};
 
 const HOSTS: &str = "/etc/hosts";
 

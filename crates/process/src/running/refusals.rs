@@ -45,10 +45,10 @@ impl Process {
             return ConfinementRole::None;
         }
         if let Some(refusal) = self.blame_refusal() {
-            return ConfinementRole::Cause(refusal);
+            return ConfinementRole::Cause(refusal.into());
         }
         match (self.is_traced(), self.has_logged_denial()) {
-            (false, true) => ConfinementRole::Cause(Refusal { path: None }),
+            (false, true) => ConfinementRole::Cause(Refusal { path: None }.into()),
             (true, false) => ConfinementRole::None,
             // The tracer does not stop at every kind of change, such as the creation of a socket.
             (false, false) | (true, true) => ConfinementRole::Unknown,
