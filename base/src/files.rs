@@ -6,11 +6,10 @@
 
 use std::{
     fs::{self, File, OpenOptions},
-    io::{self, BufWriter, ErrorKind, Read, Seek, SeekFrom, Write},
+    io::{self, BufWriter, Cursor, ErrorKind, Read, Seek, SeekFrom, Write},
     path::{Path, PathBuf},
 };
 
-use encoding_rs_io::DecodeReaderBytesBuilder;
 use tempfile::{Builder, NamedTempFile};
 
 /// The kind of a file that is read as a whole.
@@ -52,12 +51,52 @@ impl FileKind {
     }
 }
 
+/// The most bytes of a text in UTF-16, which is converted as a whole.
+const MAX_UTF16_BYTES: u64 = 2 << 30;
+
 /// The text of an input, without its byte-order mark. It is converted to UTF-8 if the mark is that of UTF-16.
-pub fn decoded(input: impl Read) -> impl Read {
-    DecodeReaderBytesBuilder::new()
-        .utf8_passthru(true)
-        .strip_bom(true)
-        .build(input)
+///
+/// # Errors
+///
+/// When the input cannot be read, or is UTF-16 that is malformed or too long.
+pub fn decoded<'r>(mut input: impl Read + 'r) -> io::Result<Box<dyn Read + 'r>> {
+    let mut bytes = Vec::new();
+    input.by_ref().take(3).read_to_end(&mut bytes)?;
+    match bytes[..] {
+        [0xef, 0xbb, 0xbf] => return Ok(Box::new(input)),
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {}
+        _ => return Ok(Box::new(Cursor::new(bytes).chain(input))),
+    }
+    input.take(MAX_UTF16_BYTES).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_UTF16_BYTES {
+        let what = "a file in UTF-16 may have 2 GiB; convert it with iconv -f UTF-16 -t UTF-8";
+        return Err(io::Error::new(ErrorKind::FileTooLarge, what));
+    }
+    let (mark, units) = bytes.split_at(2);
+    let text = from_utf16(units, mark == [0xfe, 0xff])?;
+    Ok(Box::new(Cursor::new(text)))
+}
+
+/// Converts UTF-16. Half of a character is an error: a replacement would make different values equal.
+fn from_utf16(bytes: &[u8], is_big_endian: bool) -> io::Result<String> {
+    let (pairs, rest) = bytes.as_chunks();
+    let unit = if is_big_endian {
+        u16::from_be_bytes
+    } else {
+        u16::from_le_bytes
+    };
+    let mut text = String::with_capacity(pairs.len());
+    let is_valid = char::decode_utf16(pairs.iter().copied().map(unit))
+        .try_for_each(|letter| letter.map(|letter| text.push(letter)))
+        .is_ok();
+    if is_valid && rest.is_empty() {
+        return Ok(text);
+    }
+    let line = 1 + text.matches('\n').count();
+    let what = format!(
+        "its line {line} has half of a character of UTF-16; copy the file again, or record such text with escapes"
+    );
+    Err(io::Error::new(ErrorKind::InvalidData, what))
 }
 
 /// Whether a file's name has this extension, in any letter case.
@@ -72,7 +111,7 @@ pub fn has_extension(path: &Path, extension: &str) -> bool {
 ///
 /// When the file cannot be read, or exceeds the size limit of its kind, which the message then names.
 pub fn read(path: &Path, kind: FileKind) -> io::Result<Vec<u8>> {
-    read_whole(decoded(File::open(path)?), kind)
+    read_whole(decoded(File::open(path)?)?, kind)
 }
 
 /// Reads an input to its end, up to the size limit of its kind.
@@ -334,6 +373,39 @@ mod tests {
         assert!(holds(&path, b"first").unwrap());
         assert!(!holds(&path, b"fir").unwrap() && !holds(&path, b"fIrst").unwrap());
         assert_eq!(read_end(&path, 3).unwrap(), b"rst");
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn a_replaced_file_keeps_its_mode() {
+        use std::os::unix::fs::PermissionsExt as _;
+        let folder = folder();
+        let path = folder.path().join("file");
+        for mode in [0o600, 0o775] {
+            fs::write(&path, "old").unwrap();
+            fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+            write(&path, |out| out.write_all(b"new")).unwrap();
+            assert_eq!(
+                fs::metadata(&path).unwrap().permissions().mode() & 0o777,
+                mode
+            );
+        }
+    }
+
+    #[test]
+    fn utf16_is_converted_whole_or_refused() {
+        let text = |bytes: &[u8]| io::read_to_string(decoded(bytes)?);
+        assert_eq!(text(b"\xff\xfe\x3d\xd8\x00\xde").unwrap(), "\u{1f600}");
+        assert_eq!(text(b"\xfe\xff\xff\xfd").unwrap(), "\u{fffd}");
+        assert_eq!(text(b"a").unwrap(), "a");
+        for half in [
+            &b"\xff\xfe\n\0\x3d\xd8a\0"[..],
+            b"\xfe\xff\0\n\xde\x00",
+            b"\xff\xfe\n\0a",
+        ] {
+            let error = text(half).unwrap_err().to_string();
+            assert!(error.contains("line 2"), "{error}");
+        }
     }
 
     #[test]

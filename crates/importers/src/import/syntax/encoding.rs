@@ -91,7 +91,8 @@ fn head(reader: &mut impl Read) -> Result<Vec<u8>, ImportError> {
 
 /// Decodes what is not compressed. The first [`BufRead::fill_buf`] returns the whole beginning.
 fn text<'r>(reader: impl Read + 'r) -> Result<Box<dyn BufRead + 'r>, ImportError> {
-    let mut reader = BufReader::with_capacity(BUFFER_BYTES, files::decoded(reader));
+    let decoded = files::decoded(reader).map_err(|source| ImportError::Io { line: 1, source })?;
+    let mut reader = BufReader::with_capacity(BUFFER_BYTES, decoded);
     let head = head(&mut reader)?;
     if let Some((_, name, unpack)) = PACKED.iter().find(|(magic, ..)| head.starts_with(magic)) {
         return Err(ImportError::NoHistory {
