@@ -159,32 +159,64 @@ pub fn holds(path: &Path, content: &[u8]) -> io::Result<bool> {
 }
 
 /// Writes a file atomically. The content first goes into a temporary file in the same folder. If writing
-/// fails, the temporary file is removed and an existing file stays unchanged. Devices and pipes are written
-/// directly.
+/// fails, the temporary file is removed and an existing file stays unchanged. A file that is replaced keeps its mode.
+/// Devices, pipes and open descriptors such as `/dev/stdout` are written directly, and keep what they have.
 ///
 /// # Errors
 ///
 /// When `write` or the machine fails.
 pub fn write(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    let fill = |file: &File| {
+        let mut writer = BufWriter::with_capacity(1 << 16, file);
+        write(&mut writer)?;
+        writer.flush()
+    };
+    if let Some(stream) = open_stream(path)? {
+        return fill(&stream);
+    }
     // For a symbolic link, the file that it points to is replaced.
     let path = &fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    if fs::metadata(path).is_ok_and(|there| !there.is_file()) {
-        let mut writer = buffered(OpenOptions::new().write(true).open(path)?);
-        write(&mut writer)?;
-        return writer.flush();
-    }
     let unfinished = temporary_file_in(path.parent().unwrap_or(Path::new("")))?;
-    let mut writer = buffered(unfinished.as_file());
-    write(&mut writer)?;
-    writer.flush()?;
-    drop(writer);
+    if let Ok(old) = fs::metadata(path) {
+        take_over_access(unfinished.as_file(), &old);
+    }
+    fill(unfinished.as_file())?;
     unfinished.as_file().sync_all()?;
     unfinished.persist(path)?;
     Ok(())
 }
 
-fn buffered<W: Write>(file: W) -> BufWriter<W> {
-    BufWriter::with_capacity(1 << 16, file)
+/// Opens a path that must not be replaced: a device, a pipe, or a file that this process was given open.
+fn open_stream(path: &Path) -> io::Result<Option<File>> {
+    let Ok(there) = fs::metadata(path) else {
+        return Ok(None);
+    };
+    #[cfg(unix)]
+    {
+        use std::os::{fd::AsFd as _, unix::fs::MetadataExt as _};
+        // A copy of the descriptor shares its position with whoever else writes there.
+        for descriptor in [io::stdout().as_fd(), io::stderr().as_fd()] {
+            let stream = File::from(descriptor.try_clone_to_owned()?);
+            let own = stream.metadata()?;
+            if (own.dev(), own.ino()) == (there.dev(), there.ino()) {
+                return Ok(Some(stream));
+            }
+        }
+    }
+    let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
+    let append = || OpenOptions::new().append(true).open(path);
+    (is_descriptor || !there.is_file()).then(append).transpose()
+}
+
+/// Gives a new file the owner and the mode of the one that it replaces, as far as the user and the file system may.
+fn take_over_access(new: &File, old: &fs::Metadata) {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::{MetadataExt as _, fchown};
+        let _ = fchown(new, Some(old.uid()), None);
+        let _ = fchown(new, None, Some(old.gid()));
+    }
+    let _ = new.set_permissions(old.permissions());
 }
 
 /// Creates a hidden file with a new name and the usual permissions. It is removed unless it is persisted.

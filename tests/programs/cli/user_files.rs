@@ -269,3 +269,24 @@ fn a_report_replaces_no_input() {
         run_line(&folder, "verify run --output run/report.txt").expect(3, &["report written"]);
     }
 }
+
+#[test]
+fn a_report_keeps_what_an_open_file_has_and_the_mode_of_a_replaced_one() {
+    let folder = support::empty_folder("user-files-streams");
+    let script = "check() { sibcheck check --store dotted --seed 1 --runs 20 --output \"$1\"; }
+        echo earlier | tee appended third >private; chmod 600 private
+        check /dev/stdout >>appended
+        check /dev/fd/3 3>>third
+        { echo earlier; check /dev/stdout; echo later; } >shared
+        check private; stat -c %a private";
+    support::run_script(&folder, script).expect(0, &["600"]);
+    let text = |name: &str| fs::read_to_string(folder.join(name)).unwrap();
+    for name in ["appended", "third", "shared"] {
+        assert!(
+            text(name).starts_with("earlier\ndotted: VALID"),
+            "{}",
+            text(name)
+        );
+    }
+    assert!(text("shared").ends_with("\nlater\n"));
+}
