@@ -266,7 +266,7 @@ impl RecordedEvent {
             })?;
         }
         let mut event = Self::common(line, kind, Key::of(client, is_edn).name, fields)?;
-        event.time = fields.get(Column::Time).and_then(Moment::of);
+        event.time = Moment::of_event(fields.get(Column::Time)).map_err(wrong)?;
         let flag = |column| fields.typed::<bool>(column).map_err(|why| wrong(&why));
         if fields.spelling(Column::Swapped) == Some("swapped") {
             flag(Column::Swapped)?;

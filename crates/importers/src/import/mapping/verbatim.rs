@@ -203,7 +203,8 @@ pub(crate) fn events(
         (records::kind(fields).unwrap_or(EventKind::Ok), end, ending)
     } else {
         let kind = kind_of_event(line, fields)?;
-        let time = fields.get(Column::Time).and_then(Moment::of);
+        let time =
+            Moment::of_event(fields.get(Column::Time)).map_err(|why| malformed(line, why))?;
         if kind == EventKind::Invoke {
             push(parts.event(line, time, value, None));
             return Ok(());
