@@ -16,7 +16,7 @@ use std::{
 use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers::{
-    history::{Action, Name, OpId, Operation, ReportedClock, Status},
+    history::{Action, Name, OpId, Operation, ReportedClock, Sources, Status},
     raw_json::Raw,
 };
 
@@ -101,6 +101,8 @@ pub(crate) struct OperationContexts {
     pub(crate) sent: Option<Context>,
     /// The context of the answer, or the one that results from the answer's clocks.
     pub(crate) response: Option<Context>,
+    /// Whether it is the read that stands for the siblings which the write before it has returned.
+    pub(crate) is_body_of_write: bool,
 }
 
 /// The result of matching contexts to answers.
@@ -146,9 +148,16 @@ pub(crate) fn resolve(
     let mut matched = ContextMatches::default();
     let mut written = HashSet::with_hasher(FxBuildHasher);
     for (_, completes, op) in events {
+        let OperationContexts {
+            sent,
+            response,
+            is_body_of_write,
+            ..
+        } = &carried[op.at()];
+        // The body of a write went to the client of that write.
+        let client = operations[op.at() - usize::from(*is_body_of_write)].client;
         let operation = &mut operations[op.at()];
         let of_key = answers.entry(operation.key).or_default();
-        let OperationContexts { sent, response, .. } = &carried[op.at()];
         if completes {
             if let Some(context) = response {
                 let is_revision = match &operation.action {
@@ -163,12 +172,11 @@ pub(crate) fn resolve(
                 };
                 matched.may_be_revisions |= is_revision;
                 if !(is_revision && are_revisions) {
-                    of_key.add(operation.client, context, op);
+                    of_key.add(client, context, op);
                 }
             }
             continue;
         }
-        let client = operation.client;
         let Action::Write(write) = &mut operation.action else {
             continue;
         };
@@ -178,10 +186,10 @@ pub(crate) fn resolve(
         };
         if let Some(source) = of_key.carrying(client, sent) {
             matched.carried += 1;
-            write.sources = [source].as_slice().into();
+            write.sources = with_writes_of_bodies(&[source], carried);
         } else if let Some(sources) = of_key.joining(client, sent) {
             matched.joined += 1;
-            write.sources = sources.into();
+            write.sources = with_writes_of_bodies(&sources, carried);
         } else if operation.status == Status::Fail {
             write.context = None;
         } else {
@@ -189,6 +197,21 @@ pub(crate) fn resolve(
         }
     }
     matched
+}
+
+/// Some ordered sources, and the write of each that is the body of one. A store may leave a write out of its own response.
+fn with_writes_of_bodies(sources: &[OpId], carried: &[OperationContexts]) -> Sources {
+    let mut all = Vec::with_capacity(sources.len());
+    for source in sources {
+        all.extend(
+            carried[source.at()]
+                .is_body_of_write
+                .then(|| OpId(source.0 - 1)),
+        );
+        all.push(*source);
+    }
+    all.dedup();
+    all.into()
 }
 
 impl<'c> KeyResponses<'c> {

@@ -25,7 +25,7 @@ use crate::import::{
         fields::Fields,
         spelling::{Key, Spellings},
     },
-    pairing::{self, BadEvent, Operations},
+    pairing::{self, BadEvent, Operations, places::BODY_SUFFIX},
 };
 
 /// A history of siblings that is built operation by operation.
@@ -69,11 +69,16 @@ impl SiblingHistoryBuilder {
         let node = recorded.node.map(|node| all.label(node));
         node.map_or(Ok(()), Key::check).map_err(wrong)?;
         let mut action = self.request(recorded, &sent).map_err(wrong)?;
-        let response =
-            (recorded.status == Status::Ok).then(|| self.complete(&mut action, &response));
-        let response = response
-            .transpose()
-            .map_err(|problem| recorded.bad_response(problem, REMEDY))?;
+        let bad_response = |problem| recorded.bad_response(problem, REMEDY);
+        let is_ok = recorded.status == Status::Ok;
+        let context = is_ok.then(|| self.complete(&mut action, &response));
+        let context = context.transpose().map_err(bad_response)?;
+        // Typed languages fill in an empty list.
+        let has_body = is_ok
+            && matches!(action, Action::Write(_))
+            && response
+                .get(Column::Siblings)
+                .is_some_and(|list| list.items().next().is_some());
         let mut operation = all.timed(
             recorded,
             self.names.clients.number(all.client(recorded)),
@@ -91,7 +96,37 @@ impl SiblingHistoryBuilder {
             sent: sent
                 .given(Column::Context)
                 .map(|context| self.clocks.context(context)),
-            response: response.flatten(),
+            response: context.flatten(),
+            is_body_of_write: false,
+        });
+        if has_body {
+            self.push_body(all, recorded, &response)
+                .map_err(bad_response)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the siblings in the response to the last write as a read. The store has read them at some time during the write, so
+    /// the read has the times of the write, and therefore a client of its own.
+    fn push_body(
+        &mut self,
+        all: &Operations,
+        recorded: &pairing::RecordedOperation,
+        response: &Fields,
+    ) -> Result<(), String> {
+        let mut action = Action::Read(Read::default());
+        let context = self.complete(&mut action, response)?;
+        let client = format!("{}{BODY_SUFFIX}", all.client(recorded));
+        let mut read = all.timed(recorded, self.names.clients.number(&client), action);
+        if let Some(write) = self.operations.last() {
+            (read.node, read.key) = (write.node, write.key);
+        }
+        self.operations.push(read);
+        self.carried.push(OperationContexts {
+            line: all.line(recorded.invoked),
+            sent: None,
+            response: context,
+            is_body_of_write: true,
         });
         Ok(())
     }
@@ -287,6 +322,12 @@ pub(crate) fn interpret(
         remarks.push(Remark::left_out(format!(
             "key {key} was not checked from line {line} on, whose context matches neither an earlier response nor a join of several; record the response that had it"
         )));
+    }
+    if carried.iter().any(|contexts| contexts.is_body_of_write) {
+        let text = format!(
+            "the siblings that a write returned are a read by CLIENT{BODY_SUFFIX}, at the same time"
+        );
+        remarks.push(Remark::note("bodies_of_writes", text));
     }
     remarks.extend((!names_nodes).then(Remark::no_nodes));
     remarks.extend(gaps(&operations));

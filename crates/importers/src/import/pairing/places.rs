@@ -5,6 +5,9 @@ use sibcheck_checkers::{AnyCheckedHistory, history::OpId};
 use super::{Operations, Position};
 use crate::import::mapping::nemesis::NemesisEvent;
 
+/// What follows the name of a client in that of the reads which stand for the siblings that its writes have returned.
+pub(crate) const BODY_SUFFIX: &str = "+body";
+
 /// The client and the events of an operation.
 pub(crate) struct OperationPlace {
     client: u32,
@@ -79,7 +82,10 @@ impl Places {
             // A transaction may lack its invocation and its client, and a number as its client gets a prefix.
             (operation.invoked == invoked || operation.invoked == 0)
                 && operation.completed.is_none_or(|time| time == completed)
-                && (name == client || name.is_empty() || Some(name) == client.strip_prefix('p'))
+                && (name == client
+                    || Some(name) == client.strip_suffix(BODY_SUFFIX)
+                    || name.is_empty()
+                    || Some(name) == client.strip_prefix('p'))
         };
         let lines = self.lines(only(self.list.iter().filter(is_same))?);
         only(
