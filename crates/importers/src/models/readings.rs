@@ -174,12 +174,30 @@ fn requested_version(schema: &Schema<'_>) -> Option<OtherRoles> {
     })
 }
 
+/// The reading in which another field of responses is the version, if they have two.
+fn second_version(schema: &Schema<'_>) -> Option<OtherRoles> {
+    let versions = || {
+        schema
+            .paths
+            .iter()
+            .filter(|path| path.role == Some(Role::Version))
+    };
+    versions().find(|path| path.is_read[RESPONSE].get())?;
+    let second = versions().find(|path| path.is_unused(RESPONSE) && !schema.ignores(path))?;
+    (!schema.declares(Role::Version)).then(|| OtherRoles {
+        assumed: vec![FieldRole::new(Role::Ignore, &second.text)],
+        other: vec![FieldRole::new(Role::Version, &second.text)],
+        is_stricter: false,
+    })
+}
+
 /// The other meanings of a field with the name of a version: it may be the expected one, or the returned one.
 pub(super) fn other_versions(schema: &Schema<'_>) -> impl Iterator<Item = OtherRoles> + use<> {
     [
         returned_version(schema),
         requested_version(schema),
         expected_version(schema),
+        second_version(schema),
     ]
     .into_iter()
     .flatten()

@@ -86,6 +86,37 @@ static BY_NAME: LazyLock<HashMap<Text, Hint, FxBuildHasher>> = LazyLock::new(|| 
         .collect()
 });
 
+/// The names that suggest a condition although the table lacks them, as the manual describes them.
+pub(crate) const OTHER_CONDITIONS: &str = "any other name that begins with the word `expect`, `expected` or `if`, or that has \
+    `condition`; or one such as `prev_index`: `base`, `match`, `old`, `original`, `parent`, `prev`, `previous` or `required` \
+    before `etag`, `generation`, `index`, `rev`, `seq` or `version`";
+
+/// Whether a name is one of [`OTHER_CONDITIONS`].
+fn is_like_condition(path: &str) -> bool {
+    const EARLIER: [&str; 7] = [
+        "base", "match", "old", "original", "parent", "prev", "required",
+    ];
+    const VERSIONS: [&str; 6] = ["etag", "generation", "index", "rev", "seq", "version"];
+    let name = last_name(path);
+    // `if_unchanged` and `ifUnchanged` begin with that word, but `iface` does not.
+    let spelling = path.rsplit('.').next().unwrap_or(path);
+    let after_if = spelling.strip_prefix("if").or(spelling.strip_prefix("If"));
+    let names_version = |rest: &str| VERSIONS.iter().any(|word| rest.contains(word));
+    name.starts_with("expect")
+        || name.contains("condition")
+        || after_if.is_some_and(|rest| rest.starts_with(|next: char| !next.is_lowercase()))
+        || EARLIER
+            .iter()
+            .filter_map(|word| name.strip_prefix(word))
+            .any(names_version)
+}
+
+/// What a name suggests.
+fn hint_of(name: &str) -> Option<Hint> {
+    let listed = BY_NAME.get(&last_name(name)).copied();
+    listed.or_else(|| is_like_condition(name).then_some(Hint::Role(Role::Condition)))
+}
+
 /// The last name of a path, in small letters and without separators.
 pub(crate) fn last_name(path: &str) -> Text {
     plain(path.rsplit('.').next().unwrap_or(path))
@@ -111,10 +142,7 @@ impl HintCache {
                 .chain([name])
                 .collect::<SmallVec<_, MAX_DEPTH>>()
         };
-        let hint = self
-            .0
-            .entry_ref(name)
-            .or_insert_with(|| BY_NAME.get(&last_name(name)).copied());
+        let hint = self.0.entry_ref(name).or_insert_with(|| hint_of(name));
         if let Some(hint) = *hint {
             visit(&path().join_compact("."), hint, value);
         }

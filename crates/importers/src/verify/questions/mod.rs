@@ -15,7 +15,10 @@ use super::{
     reading::Reading,
 };
 use crate::{
-    import::{FieldRole, Remark, Role, is_result_field, mapping::hints},
+    import::{
+        FieldRole, Remark, Role, is_result_field,
+        mapping::hints::{self, Hint},
+    },
     models::BuiltIn,
 };
 
@@ -98,7 +101,7 @@ const QUESTIONS: [Question; 16] = [
     },
     Question {
         name: "Which of two meanings does a field have?",
-        trigger: "A built-in model reads a field such as `expected`, which may hold a value or a version.",
+        trigger: "A built-in model reads a field such as `expected`, which may hold a value or a version, or one of two fields that may be the version.",
         options: "`--field`, `--absent`",
         test: Test::Try(triggers::two_meanings),
     },
@@ -259,5 +262,11 @@ pub fn reference() -> [String; 2] {
     for (hint, list) in hints::NAMES {
         let _ = writeln!(names, "| `{}` | {hint} |", list.replace(' ', "`, `"));
     }
+    let _ = writeln!(
+        names,
+        "| {} | {} |",
+        hints::OTHER_CONDITIONS,
+        Hint::Role(Role::Condition)
+    );
     [questions, names]
 }
