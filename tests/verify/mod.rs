@@ -1,6 +1,7 @@
 //! Tests of `sibcheck verify`, which checks recorded histories.
 
 mod described_files;
+mod exact_values;
 mod field_roles;
 mod formats;
 mod interpretations;

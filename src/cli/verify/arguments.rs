@@ -131,6 +131,10 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_enum, default_value = "absent")]
     pub(super) null: NullMeaning,
 
+    /// Whether the cells of a table that have a fraction or an exponent, such as 1.10 and 0e12, are text [default: no]
+    #[arg(long, value_enum)]
+    pub(super) text_cells: Option<YesOrNo>,
+
     /// Whether a put with an empty `expected` requires that its key is absent [default: yes, unless the file has a cas]
     #[arg(long, value_enum)]
     pub(super) expects_absent: Option<YesOrNo>,
@@ -248,6 +252,7 @@ impl Arguments {
         options.import.object = self.object;
         options.import.expects_absent = is_yes(self.expects_absent);
         options.import.revisions = is_yes(self.revisions);
+        options.text_cells = is_yes(self.text_cells);
         options.preloaded = self.preloaded;
         options.absent = self.absent.as_deref().map(parse_json_or_string);
         options.is_one_of_several = self.files.len() > 1 && !self.join;

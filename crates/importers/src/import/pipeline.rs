@@ -349,6 +349,7 @@ pub(crate) fn interpret(
     remarks.extend(Remark::skipped(&paired.extras));
     remarks.extend(paired.unused_fields(object));
     remarks.extend(paired.mapped.remark());
+    remarks.extend(paired.layout.number_cells.remark());
     remarks.extend(lacks_values(&history, &paired.operations).then(Remark::no_values));
     let source = ImportSource::new(
         paired.format(format),
@@ -385,6 +386,7 @@ pub(crate) fn keep_verbatim(
     remarks.extend(order(&mut operations, format)?);
     let places = OperationPlace::of_all(&operations);
     remarks.extend(word_remarks::remarks(&operations, &layout));
+    remarks.extend(layout.number_cells.remark());
     let are_pairs = options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     remarks.extend(are_pairs.then(Remark::keyed));

@@ -48,6 +48,8 @@ impl Remark {
     pub const EXPECTS_ABSENT: &str = "expects_absent";
     /// The kind of the remark that a write and a read of several siblings returned the same context.
     pub const SHARED_CONTEXTS: &str = "shared_contexts";
+    /// The kind of the remark that different cells of a table were read as one number.
+    pub(crate) const NUMBER_CELLS: &str = "number_cells";
     /// The kind of the remark that the conditions of puts were not checked.
     pub const IGNORED_CONDITIONS: &str = "ignored_conditions";
 

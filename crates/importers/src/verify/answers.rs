@@ -19,6 +19,7 @@ pub(super) enum Flag {
     Revisions(bool),
     ShowsTombstones(bool),
     Keyed(bool),
+    TextCells(bool),
     Initial(Json),
     Absent(Json),
     Preloaded,
@@ -54,6 +55,7 @@ impl fmt::Display for Flag {
             Self::ShowsTombstones(true) => f.write_str("--tombstones shown"),
             Self::ShowsTombstones(false) => f.write_str("--tombstones hidden"),
             Self::Keyed(yes) => write!(f, "--keyed {}", word(yes)),
+            Self::TextCells(yes) => write!(f, "--text-cells {}", word(yes)),
             Self::Initial(value) => write!(f, "--initial {}", quoted(value)),
             Self::Absent(value) => write!(f, "--absent {}", quoted(value)),
             Self::Preloaded => f.write_str("--preloaded"),
@@ -93,6 +95,7 @@ impl Options<'_> {
                     all.import.tombstones = Some(tombstones);
                 }
                 Flag::Keyed(yes) => all.import.keyed = Some(yes),
+                Flag::TextCells(yes) => all.text_cells = Some(yes),
                 Flag::Initial(value) => all.import.initial = Some(value),
                 Flag::Absent(value) => all.absent = Some(value),
                 Flag::Preloaded => all.preloaded = true,

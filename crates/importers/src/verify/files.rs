@@ -46,7 +46,7 @@ fn add(
         let values = if options.has_raw_input {
             ValueReader::lines(text)
         } else {
-            ValueReader::new(text)?
+            ValueReader::new(text)?.with_number_cells(&paired.layout.number_cells)
         };
         return match paired.add_mapped(values, filter, options.own_model.is_some()) {
             Ok(()) if paired.mapped.outputs == 0 && options.joined.is_none() => {
@@ -130,7 +130,7 @@ fn join(
 
 /// Reads a history as that of the object which its functions show.
 pub(super) fn read_object(input: &dyn Input, options: &Options<'_>) -> Result<FileContent, Error> {
-    let mut paired = PairedFile::new(false, &options.roles());
+    let mut paired = PairedFile::new(false, &options.roles()).with_text_cells(options.text_cells);
     if let Some(content) = add_all(&mut paired, input, options)? {
         return Ok(content);
     }
@@ -144,7 +144,7 @@ pub(super) fn read_verbatim(
     input: &dyn Input,
     options: &Options<'_>,
 ) -> Result<ParsedFile<SequentialHistory>, Error> {
-    let mut paired = PairedFile::new(true, &options.roles());
+    let mut paired = PairedFile::new(true, &options.roles()).with_text_cells(options.text_cells);
     match add_all(&mut paired, input, options)? {
         Some(FileContent::Own(history)) => paired.add_text(&events_of(history)?[..])?,
         Some(FileContent::Foreign(_)) => {

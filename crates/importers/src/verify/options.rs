@@ -76,6 +76,8 @@ pub struct Options<'a> {
     pub import: import::Options,
     /// Whether keys may have values before the history begins.
     pub preloaded: bool,
+    /// Whether the cells of a table that have a fraction or an exponent are text, and not numbers.
+    pub text_cells: Option<bool>,
     /// The value that stands for a missing key.
     pub absent: Option<Json>,
     /// Whether to report how the file was read.

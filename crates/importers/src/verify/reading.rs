@@ -176,6 +176,7 @@ impl<'a> Reading<'a> {
     pub(super) fn may_raise_questions(&self) -> bool {
         self.options.describes_file()
             || self.hints.iter().next().is_some()
+            || self.remark(Remark::NUMBER_CELLS).is_some()
             || self.unused().contains(&Remark::SUMS)
             || self
                 .remarks()

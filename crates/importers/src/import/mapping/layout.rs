@@ -7,7 +7,7 @@ use std::{
     borrow::Cow,
     collections::BTreeMap,
     sync::{
-        Mutex,
+        Arc, Mutex,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -31,6 +31,7 @@ use super::{
 use crate::import::{
     LineError,
     objects::replaced::{Replacing, omission},
+    syntax::number_cells::NumberCells,
 };
 
 /// All fields as a JSON object, unless there are none.
@@ -71,6 +72,7 @@ pub(crate) struct Layout {
     pub(crate) client: Option<String>,
     misfits: Misfits,
     pub(crate) replacing: Replacing,
+    pub(crate) number_cells: Arc<NumberCells>,
 }
 
 impl Layout {

@@ -16,6 +16,7 @@ use crate::import::{
     objects::object::Functions,
     syntax::{
         edn, encoding, json,
+        number_cells::NumberCells,
         plain::{self, HeaderLine},
         scan::scan,
         table::Table,
@@ -76,6 +77,14 @@ impl PairedFile {
             extras: Extras::default(),
             mapped: FilterSummary::default(),
         }
+    }
+
+    /// Sets whether the cells of a table that have a fraction or an exponent are text, if the user has said so.
+    pub(crate) fn with_text_cells(mut self, are_text: Option<bool>) -> Self {
+        if let Some(layout) = Arc::get_mut(&mut self.layout) {
+            layout.number_cells = Arc::new(NumberCells::new(are_text));
+        }
+        self
     }
 
     /// Starts the next of several files that are one history.

@@ -8,6 +8,7 @@ pub(crate) mod edn;
 pub(crate) mod encoding;
 pub(crate) mod json;
 pub(crate) mod log_lines;
+pub(crate) mod number_cells;
 pub(crate) mod plain;
 pub(crate) mod scan;
 pub(crate) mod sessions;

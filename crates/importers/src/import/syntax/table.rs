@@ -2,7 +2,7 @@
 //!
 //! The separator is found out, and whatever comes before the names of the columns is skipped. Empty rows are, too.
 //!
-//! The cells `1.1` and `1.10` are two keys, clients or contexts, but one value. In an `ok` row whose `f` is a read, an
+//! The cells `1.1` and `1.10` are two keys, clients or contexts. Whether they are one value is a question. In an `ok` row whose `f` is a read, an
 //! empty `value` is null.
 
 use std::io;
@@ -207,11 +207,8 @@ impl Table {
                     .then(|| notation.rewrite(cell))
                     .flatten();
                 let cell = time.as_deref().unwrap_or(cell);
-                row.add_as(
-                    name,
-                    *column,
-                    Raw(&self.field(column.map(|(column, _)| column), cell)),
-                );
+                let field = self.field(column.map(|(column, _)| column), cell, layout);
+                row.add_as(name, *column, Raw(&field));
             }
             // An empty old value is null, unless the value is the pair of the old and the new one.
             for (column, at) in nullable.into_iter().flatten() {
@@ -264,7 +261,7 @@ impl Table {
 
     /// A cell as the JSON of a field. Only a clock is parsed as an object.
     #[cfg(feature = "foreign-formats")]
-    fn field(self, column: Option<Column>, cell: &str) -> String {
+    fn field(self, column: Option<Column>, cell: &str, layout: &Layout) -> String {
         let is_clock = matches!(
             column,
             Some(Column::Context | Column::Clock | Column::Past | Column::Dot)
@@ -272,7 +269,11 @@ impl Table {
         let clock = is_clock
             .then(|| serde_json::from_str(cell).ok().filter(Json::is_object))
             .flatten();
-        json_of(cell, &clock.unwrap_or_else(|| self.value_in(column, cell)))
+        let value = clock.unwrap_or_else(|| self.value_in(column, cell));
+        if matches!(column, Some(Column::Start | Column::End | Column::Time)) {
+            return json_of(cell, &value);
+        }
+        json_of(cell, &layout.number_cells.value(cell, value))
     }
 
     /// The value of a cell. In a column of names, `1.10` and `True` are text.

@@ -10,6 +10,7 @@
 use std::{
     io::{self, BufRead, Read},
     ops::Range,
+    sync::Arc,
 };
 
 use csv::{ByteRecord, ReaderBuilder, Terminator, Trim};
@@ -19,6 +20,7 @@ use sibcheck_checkers::{bounded, numbers::make_numbers_exact, raw_json::push_str
 
 use super::{
     edn,
+    number_cells::NumberCells,
     table::{Table, json_of},
 };
 use crate::import::{
@@ -72,6 +74,14 @@ impl<'r> ValueReader<'r> {
             },
         };
         Ok(Self::text(reader, split))
+    }
+
+    /// Sets how the cells of a table that have a fraction or an exponent are read.
+    pub(crate) fn with_number_cells(mut self, cells: &Arc<NumberCells>) -> Self {
+        if let Self::Rows(rows) = &mut self {
+            rows.number_cells = Arc::clone(cells);
+        }
+        self
     }
 
     /// The lines of a text, whatever it looks like.
@@ -270,6 +280,7 @@ pub(crate) struct Rows<'r> {
     table: Table,
     names: ByteRecord,
     columns: Vec<Option<Column>>,
+    number_cells: Arc<NumberCells>,
 }
 
 impl<'r> Rows<'r> {
@@ -294,6 +305,7 @@ impl<'r> Rows<'r> {
             table,
             columns: names.iter().map(column).collect(),
             names,
+            number_cells: Arc::default(),
         })
     }
 
@@ -324,7 +336,9 @@ impl<'r> Rows<'r> {
             push_string(&mut json, text(name)?);
             let cell = if cell.is_empty() { "null" } else { text(cell)? };
             // Tools save a column of integers as fractions if it has an empty cell.
-            let mut value = self.table.value_in(*column, cell);
+            let mut value = self
+                .number_cells
+                .value(cell, self.table.value_in(*column, cell));
             make_numbers_exact(&mut value);
             json.extend([":", &json_of(cell, &value)]);
         }

@@ -38,12 +38,18 @@ enum Test {
     Withhold(fn(&Reading<'_>) -> Option<String>),
 }
 
-const QUESTIONS: [Question; 16] = [
+const QUESTIONS: [Question; 17] = [
     Question {
         name: "Is the file complete?",
         trigger: "Reading stopped at an error, and the lines before it show a violation. The file has records or unsorted events, so a later line could explain the violation.",
         options: "Correct the file.",
         test: Test::Withhold(gaps::incomplete_file),
+    },
+    Question {
+        name: "Are cells such as `1.10` and `0e12` text?",
+        trigger: "Different cells of a table are equal as numbers. A cell such as `1.0` is always an integer.",
+        options: "`--text-cells`",
+        test: Test::Try(triggers::text_cells),
     },
     Question {
         name: "What is the initial value?",

@@ -30,6 +30,11 @@ fn role_alternatives<'r>(
     open.map(Alternatives::from).collect()
 }
 
+pub(super) fn text_cells(reading: &Reading<'_>) -> Vec<Alternatives> {
+    let arises = reading.remark(Remark::NUMBER_CELLS).is_some();
+    yes_or_no(arises, Flag::TextCells, false)
+}
+
 pub(super) fn initial_value(reading: &Reading<'_>) -> Vec<Alternatives> {
     let is_open = reading.is_violated() && !reading.options.declares_initial();
     if !is_open {
