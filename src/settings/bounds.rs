@@ -4,11 +4,11 @@ use sibcheck_base::sorting::Order;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
-    plans::{DataKinds, NetworkKind, Shape, Time},
+    plans::{DataKinds, NetworkKind, Shape, Time, weak_level_of},
     simulation::FaultName,
     workloads::{Dialect, collections::TransactionOptions},
 };
-use sibcheck_stores::{Isolation, Store};
+use sibcheck_stores::Store;
 
 use sibcheck_driver::driver::NodeNames;
 
@@ -78,12 +78,7 @@ pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, Set
          node only; drop one of the two flags"
     );
     let mut dialect: Option<Dialect> = store.dialect().and_then(|name| name.parse().ok());
-    let level = match store.isolation() {
-        Some(Isolation::ReadCommitted) => "strong-read-committed".parse().ok(),
-        Some(Isolation::Snapshot) => "strong-snapshot-isolation".parse().ok(),
-        Some(Isolation::Serializable) | None => None,
-    };
-    if let Some(level) = level {
+    if let Some(level) = weak_level_of(store) {
         dialect = dialect.map(|dialect| dialect.with_isolation(level));
     }
     bounds(options, Some(store), dialect, nodes)

@@ -322,3 +322,21 @@ fn plain_registers_are_checked_for_sessions_and_causality() {
         }
     }
 }
+
+#[test]
+fn a_plan_without_a_level_is_held_to_that_of_its_store() {
+    let folder = empty_folder("transactions-declared-level");
+    let check = "check --store txn:snapshot-isolation --seed 4 --claim serializable";
+    run_words(&folder, check).expect(1, &[]);
+    let saved = folder.join("sibcheck-results/txn-snapshot-isolation-seed-4/plan.json");
+    let mut plan: Json = serde_json::from_slice(&fs::read(saved).unwrap()).unwrap();
+    plan["program"] = "txn-list-append".into();
+    plan.as_object_mut().unwrap().remove("violated");
+    fs::write(folder.join("plan.json"), plan.to_string()).unwrap();
+    let replayed = run_words(&folder, "replay plan.json --format json");
+    assert!(
+        !replayed.stdout.contains("no profile declares"),
+        "{replayed:?}"
+    );
+    replayed.expect(0, &[]);
+}

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
-    plans::{Guarantee, Plan},
+    plans::{Guarantee, Plan, weak_level_of},
     simulation::FaultName,
 };
 
@@ -43,11 +43,20 @@ impl Assumptions {
         plan: &mut Plan,
         purpose: Purpose,
     ) -> Result<ObservedRun, RunError> {
+        let store = subject.capabilities().built_in;
+        if let Some(level) = store.and_then(weak_level_of)
+            && plan.expect.is_none()
+        {
+            plan.declare_isolation(level);
+        }
         let mut observed = subject.run(plan, purpose)?;
         let mut needs = Self::of_saved(std::mem::take(&mut plan.setup.assumes));
         if plan.lacks_isolation_level() && plan.expect.is_none() {
             observed.run.demand_all_levels();
-            needs.guarantees.push(Guarantee::Isolation);
+            // A built-in store declares its level.
+            needs
+                .guarantees
+                .extend(store.is_none().then_some(Guarantee::Isolation));
         }
         if observed.is_finding() {
             needs.narrow(subject, plan, &mut observed);

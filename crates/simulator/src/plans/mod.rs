@@ -90,6 +90,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_base::names::{as_text, variants};
 use sibcheck_checkers::{Claim, Invariant, Outcome, Promise, transactions::Level};
+use sibcheck_stores::Isolation;
 use sibcheck_stores::{Key, Store};
 use strum::{IntoStaticStr, VariantArray};
 
@@ -420,6 +421,15 @@ fn transactions_of(store: Option<Store>, program: Option<&Dialect>) -> Option<Tr
         of_store.map(|_| TransactionOptions::of(Messages::Execute)),
         Dialect::transactions,
     )
+}
+
+/// The isolation level that a built-in store declares, unless that is strict serializability.
+pub fn weak_level_of(store: Store) -> Option<Level> {
+    match store.isolation()? {
+        Isolation::ReadCommitted => "strong-read-committed".parse().ok(),
+        Isolation::Snapshot => "strong-snapshot-isolation".parse().ok(),
+        Isolation::Serializable => None,
+    }
 }
 
 /// The workload of a program's dialect, or that of a store in this process.
