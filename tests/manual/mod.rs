@@ -6,4 +6,5 @@ mod guide;
 mod links;
 mod outputs_and_tables;
 mod report_reference;
+mod schemas;
 mod tutorials;

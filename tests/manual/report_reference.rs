@@ -11,7 +11,8 @@ use serde_json::{Value as Json, json};
 use crate::support::root;
 
 /// The files with the types.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 10] = [
+    "crates/reports/src/json/fuzz_merge.rs",
     "crates/reports/src/json/objects.rs",
     "crates/results/src/basis.rs",
     "crates/results/src/covers.rs",
@@ -142,7 +143,15 @@ fn definition(items: &[Item], needed: &mut Vec<String>) -> Json {
 fn the_schema_has_the_fields_of_the_reports() {
     let structs = structs(root());
     let mut needed = Vec::new();
-    let reports = ["Check", "Replay", "Verify", "Conform", "Error"];
+    let reports = [
+        "Check",
+        "Replay",
+        "Verify",
+        "VerifyFiles",
+        "Conform",
+        "FuzzMerge",
+        "Error",
+    ];
     let reports = reports.map(|name| reference(&format!("{name}Report"), &mut needed));
     let mut definitions = BTreeMap::new();
     while let Some(name) = needed.get(definitions.len()).cloned() {

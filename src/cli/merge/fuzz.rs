@@ -12,6 +12,9 @@ use sibcheck_base::{
     outside::{self, Outside},
     sorting::{Gather as _, Order},
 };
+use sibcheck_reports::json::fuzz_merge::{
+    DuplicateFinding, FuzzMergeReport, MergedFinding, MergedShard,
+};
 use sibcheck_reports::{Shards, json};
 
 use crate::{
@@ -114,19 +117,35 @@ pub(super) fn merge(
             ))
             .to_string(),
         );
-        let duplicates = group[1..].iter().map(|other| json!({"report": other.report.to_string_lossy(), "saved_in": other.details["saved_in"]}));
-        findings.push(json!({"subject": first.subject, "anomalies": anomalies, "saved_in": saved, "finding": first.details, "duplicates": duplicates.collect::<Json>()}));
+        let duplicates = group[1..].iter().map(|other| DuplicateFinding {
+            report: other.report.to_string_lossy().into_owned(),
+            saved_in: other.details["saved_in"].clone(),
+        });
+        findings.push(MergedFinding {
+            subject: first.subject.clone(),
+            anomalies: anomalies.into_iter().map(str::to_owned).collect(),
+            saved_in: saved,
+            finding: first.details.clone(),
+            duplicates: duplicates.collect(),
+        });
     }
-    let shards = reports.iter().map(|(path, report)| json!({"report": path.to_string_lossy(), "command": report["command"], "exit_code": report["exit_code"]}));
-    let report = json::line(&json!({
-        "schema_version": sibcheck_reports::SCHEMA_VERSION,
-        "exit_code": exit.code(),
-        "shards": shards.collect::<Json>(),
-        "missing_shards": missing,
-        "findings": findings,
-        "corpus": corpus,
+    let report = json::line(&json!(FuzzMergeReport {
+        schema_version: sibcheck_reports::SCHEMA_VERSION,
+        exit_code: exit.code(),
+        shards: reports.iter().map(merged_shard).collect(),
+        missing_shards: missing.clone(),
+        findings,
+        corpus,
     }));
     (report, exit)
+}
+
+fn merged_shard((path, report): &(PathBuf, Json)) -> MergedShard {
+    MergedShard {
+        report: path.to_string_lossy().into_owned(),
+        command: report["command"].clone(),
+        exit_code: report["exit_code"].clone(),
+    }
 }
 
 /// The findings of all shards. Each group begins with its smallest, with which the others share an anomaly.

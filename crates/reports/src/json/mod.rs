@@ -1,5 +1,6 @@
 //! Reports for programs: one JSON object with a `schema_version`.
 
+pub mod fuzz_merge;
 pub(crate) mod objects;
 
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
@@ -67,7 +68,10 @@ impl Writer for JsonReport {
 }
 
 fn all(files: &[Json]) -> Json {
-    json!({"schema_version": SCHEMA_VERSION, "files": files})
+    json!(objects::VerifyFilesReport {
+        schema_version: SCHEMA_VERSION,
+        files: files.to_vec(),
+    })
 }
 
 /// The object that replaces the report when a command fails.

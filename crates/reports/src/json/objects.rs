@@ -425,6 +425,15 @@ pub(crate) struct VerifyReport {
     pub(crate) import: Option<Import>,
 }
 
+/// The report of `verify` on several files.
+#[derive(Serialize)]
+pub(crate) struct VerifyFilesReport {
+    /// The version of this layout.
+    pub(crate) schema_version: u32,
+    /// A [`VerifyReport`] or an [`ErrorReport`] for each file.
+    pub(crate) files: Vec<Json>,
+}
+
 /// How a file in a foreign format was read.
 #[derive(Serialize)]
 pub(crate) struct Import {
