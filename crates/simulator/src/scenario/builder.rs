@@ -8,6 +8,7 @@ use sibcheck_checkers::collections::Model;
 use sibcheck_clocks::Actor;
 
 use super::{
+    MAX_REQUESTS,
     faults::OPEN,
     step::{Operation, Request, Step, StepError, wrong},
 };
@@ -100,6 +101,11 @@ impl<'a> Builder<'a> {
                     self.require_support(fault.what.name())?;
                 }
             }
+        }
+        if self.plan.operations() > MAX_REQUESTS {
+            return wrong(format!(
+                "a scenario may have {MAX_REQUESTS} requests: split it"
+            ));
         }
         if self.now + PAUSE >= OPEN {
             return wrong("a scenario may last an hour: shorten its steps");

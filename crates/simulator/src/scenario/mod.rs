@@ -40,6 +40,9 @@ pub const EXTENSION: &str = "scenario";
 /// The most lines of a scenario.
 const MAX_LINES: usize = 10_000;
 
+/// The most requests of a scenario. One line can make hundreds.
+const MAX_REQUESTS: usize = 100_000;
+
 /// Why a text is no scenario for a subject.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScenarioError {

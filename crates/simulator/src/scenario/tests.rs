@@ -33,6 +33,13 @@ fn read(text: &str, shape: &Shape) -> Result<Scenario, String> {
         .map_err(|error| error.to_string())
 }
 
+#[test]
+fn too_many_requests_are_refused_at_their_line() {
+    let shape = Shape::with_nodes("dynamo".parse().unwrap(), 3);
+    let error = read(&"fill k 200\n".repeat(9_999), &shape).unwrap_err();
+    assert!(error.contains("may have 100000 requests"), "{error}");
+}
+
 fn run(text: &str) -> RecordedRun {
     let store: Store = "dynamo".parse().unwrap();
     let plan = read(text, &Shape::with_nodes(store, 3)).unwrap().plan;
