@@ -1,4 +1,4 @@
-//! Interruption of this process, by Ctrl-C or SIGTERM.
+//! Interruption of this process, by Ctrl-C, SIGTERM or SIGHUP.
 //!
 //! An [`Interrupt`] is a flag that all long tasks check: campaigns between runs, shrinking between
 //! tries, and the process layer whenever it waits for a program. Findings so far are still
@@ -7,7 +7,7 @@
 use std::{
     sync::{
         Arc, OnceLock,
-        atomic::{AtomicU8, AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -21,14 +21,24 @@ pub enum EndSignal {
     Interrupt,
     /// SIGTERM: what service managers and CI send.
     Terminate,
+    /// SIGHUP: the terminal is gone.
+    HangUp,
 }
 
 impl EndSignal {
+    /// The signal with this number, if it is one of them.
+    pub fn of_number(number: u8) -> Option<Self> {
+        [Self::Interrupt, Self::Terminate, Self::HangUp]
+            .into_iter()
+            .find(|signal| signal.number() == number)
+    }
+
     /// Its number on every Unix.
     pub const fn number(self) -> u8 {
         match self {
             Self::Interrupt => 2,
             Self::Terminate => 15,
+            Self::HangUp => 1,
         }
     }
 
@@ -37,6 +47,7 @@ impl EndSignal {
         match self {
             Self::Interrupt => "SIGINT",
             Self::Terminate => "SIGTERM",
+            Self::HangUp => "SIGHUP",
         }
     }
 }
@@ -94,10 +105,7 @@ impl Interrupt {
 
     /// The first signal, if there was one.
     pub fn signal(&self) -> Option<EndSignal> {
-        let number = self.0.signal.load(Ordering::Relaxed);
-        [EndSignal::Interrupt, EndSignal::Terminate]
-            .into_iter()
-            .find(|signal| signal.number() == number)
+        EndSignal::of_number(self.0.signal.load(Ordering::Relaxed))
     }
 
     /// Whether there was a signal, or the time of the present task is over.
@@ -105,6 +113,29 @@ impl Interrupt {
         let deadline = self.0.deadline.load(Ordering::Relaxed);
         self.0.signal.load(Ordering::Relaxed) != 0
             || deadline != 0 && epoch().elapsed().as_nanos() >= u128::from(deadline)
+    }
+}
+
+/// Whether this process has got a signal to end.
+static IS_ENDING: AtomicBool = AtomicBool::new(false);
+
+/// Records that this process has got a signal to end, so that each [`Grace`] begins.
+pub fn begin_ending() {
+    IS_ENDING.store(true, Ordering::Relaxed);
+}
+
+/// The time that a computation gets after a signal. A short one still ends by itself, since the report may need it.
+#[derive(Debug, Default)]
+pub struct Grace(Option<Stopwatch>);
+
+impl Grace {
+    const LENGTH: Duration = Duration::from_millis(250);
+
+    /// Whether the computation has to be given up. The time counts from the first call after a signal.
+    #[inline]
+    pub fn is_over(&mut self) -> bool {
+        IS_ENDING.load(Ordering::Relaxed)
+            && self.0.get_or_insert_with(Stopwatch::start).elapsed() > Self::LENGTH
     }
 }
 

@@ -90,8 +90,8 @@ Examples:
   sibcheck replay corpora/                     rerun saved cases
 
 Exit codes: 0 valid, 1 violation, 2 usage error or bad file, 3 inconclusive,
-4 a node failed, 5 sibcheck or the machine failed, 130 Ctrl-C, 143 SIGTERM.
-If several apply, the order of precedence is 1, 130 or 143, 4, 5, 2, 3, 0.")]
+4 a node failed, 5 sibcheck or the machine failed, 129 SIGHUP, 130 Ctrl-C, 143 SIGTERM.
+If several apply, the order of precedence is 1, a signal, 4, 5, 2, 3, 0.")]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

@@ -1,6 +1,7 @@
-//! Handles Ctrl-C and SIGTERM, and the end of memory.
+//! Handles Ctrl-C, SIGTERM and SIGHUP, and the end of memory.
 
 use std::{
+    fs,
     path::Path,
     sync::{Arc, Mutex, PoisonError, atomic::AtomicBool},
     thread,
@@ -8,18 +9,18 @@ use std::{
 };
 
 use sibcheck_base::{
-    interrupt::{EndSignal, Interrupt},
+    interrupt::{self, EndSignal, Interrupt},
     stopwatch::Stopwatch,
 };
 use signal_hook::{
-    consts::{SIGABRT, SIGINT, SIGTERM},
+    consts::{SIGABRT, SIGHUP, SIGINT, SIGTERM},
     flag,
     iterator::Signals,
 };
 
 use super::{Exit, Failure, output, unready};
 
-/// A SIGTERM that follows the first signal this soon is a copy of it: `timeout` signals both a process and its group.
+/// A SIGTERM or SIGHUP that follows the first signal this soon is a copy of it: `timeout` signals both a process and its group.
 const DUPLICATE_WINDOW: Duration = Duration::from_secs(1);
 
 /// The same for any signal. Nobody presses Ctrl-C twice so quickly.
@@ -51,15 +52,27 @@ pub(super) fn exit_on_out_of_memory() {
     let _ = flag::register_conditional_shutdown(SIGABRT, Exit::Machine.code().into(), always);
 }
 
-/// Calls a function on another thread for each Ctrl-C and SIGTERM.
-fn on_signals(mut handle: impl FnMut(i32) + Send + 'static) -> Result<(), Failure> {
+/// Whether SIGHUP is known to end this process. Under `nohup` it is ignored, which a handler would undo.
+fn obeys_hang_ups() -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let ignored = ignored.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    ignored.is_some_and(|mask| mask & 1 << (SIGHUP - 1) == 0)
+}
+
+/// Calls a function on another thread for each signal that asks this process to end.
+fn on_signals(mut handle: impl FnMut(EndSignal) + Send + 'static) -> Result<(), Failure> {
     let refused = |error| Failure::machine(format!("failed to listen for Ctrl-C: {error}"));
-    let mut signals = Signals::new([SIGINT, SIGTERM]).map_err(refused)?;
+    let numbers = [SIGINT, SIGTERM].into_iter();
+    let numbers = numbers.chain(obeys_hang_ups().then_some(SIGHUP));
+    let mut signals = Signals::new(numbers).map_err(refused)?;
     let listener = move || {
         while let Some(number) = signals.forever().next() {
             thread::sleep(COPY_DELAY);
             signals.pending().for_each(drop);
-            handle(number);
+            if let Some(signal) = u8::try_from(number).ok().and_then(EndSignal::of_number) {
+                handle(signal);
+            }
         }
     };
     thread::Builder::new()
@@ -79,14 +92,11 @@ pub(super) fn listen(results: &Path) -> Result<SignalHandler, Failure> {
     let here = signal_handler.clone();
     let results = results.to_owned();
     let mut since_first: Option<Stopwatch> = None;
-    on_signals(move |number| {
-        let signal = if number == SIGTERM {
-            EndSignal::Terminate
-        } else {
-            EndSignal::Interrupt
-        };
+    on_signals(move |signal| {
         match since_first {
-            Some(watch) if number == SIGTERM && watch.elapsed() < DUPLICATE_WINDOW => return,
+            Some(watch) if signal != EndSignal::Interrupt && watch.elapsed() < DUPLICATE_WINDOW => {
+                return;
+            }
             Some(_) => here.exit_immediately(signal),
             None => since_first = Some(Stopwatch::start()),
         }
@@ -95,6 +105,7 @@ pub(super) fn listen(results: &Path) -> Result<SignalHandler, Failure> {
             output::note(&format!("\n{line}"));
         }
         here.interrupt.raise(signal);
+        interrupt::begin_ending();
         let name = signal.name();
         output::note(&format!(
             "\n{name}: stopping to report the results so far; repeat to exit immediately"

@@ -92,9 +92,13 @@ fn a_shard_is_never_guessed() {
 
 /// Sends SIGTERM once a line of stderr has this text.
 fn terminate_after(child: &mut Child, text: &str) {
+    signal_after(child, text, Signal::TERM);
+}
+
+fn signal_after(child: &mut Child, text: &str, signal: Signal) {
     let mut lines = BufReader::new(child.stderr.as_mut().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().contains(text)));
-    kill_process(Pid::from_child(child), Signal::TERM).unwrap();
+    kill_process(Pid::from_child(child), signal).unwrap();
 }
 
 /// The shell script in a recipe, which the key `next` follows.
@@ -190,4 +194,26 @@ for count, line in enumerate(sys.stdin):
     let check = "exec sibcheck check --bin \"python3 node.py $$\" --dialect echo --time lockstep \
                  --seed 1 --runs 1 --ops 300";
     run_script(&folder, check).expect(143, &["program: UNKNOWN"]);
+}
+
+#[test]
+fn a_hang_up_ends_a_search_with_its_report_unless_it_is_ignored() {
+    let search = "sibcheck fuzz --store faulty:last-writer-wins --seed 1 --for 5m";
+    for (start, last) in [("env --default-signal=HUP", "SIGHUP"), ("nohup", "SIGTERM")] {
+        let mut command = shell(
+            &empty_folder("schedulers-hang-up"),
+            &format!("exec {start} {search}"),
+        );
+        let mut child = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        signal_after(&mut child, "VIOLATED", Signal::HUP);
+        if last == "SIGTERM" {
+            kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
+        }
+        let output = CommandOutput::new(child.wait_with_output().unwrap());
+        output.expect(1, &[&format!("interrupted by {last}")]);
+    }
 }

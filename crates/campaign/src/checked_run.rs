@@ -55,11 +55,14 @@ pub enum RunError {
 ///
 /// # Errors
 ///
-/// When the history contradicts itself, which is a bug of sibcheck.
+/// When the run was abandoned, or the history contradicts itself, which is a bug of sibcheck.
 pub fn check_run<W: Workload>(
     plan: &Plan,
     RecordedRun { history, run }: RecordedRun<W::Object>,
 ) -> Result<CheckedRun, RunError> {
+    if run.is_abandoned {
+        return Err(RunError::Interrupted);
+    }
     if let (Some(options), Some(calls)) = (plan.transactions(), W::as_calls(&history)) {
         let history = transactions::from_calls(calls, options.level(), options.is_store_task())
             .map_err(malformed_history_error)?;

@@ -1,6 +1,6 @@
 //! All exit codes of the program.
 //!
-//! If several codes apply, the first of these wins: 1 (a violation), 130 or 143 (interrupted), 4 (the node
+//! If several codes apply, the first of these wins: 1 (a violation), 129, 130 or 143 (interrupted), 4 (the node
 //! failed), 5 (the machine), 2 (usage), 3 (inconclusive), 0. So a later problem never hides a violation, and
 //! an interrupted command never ends with 0.
 
@@ -30,7 +30,7 @@ pub enum Exit {
     Node,
     /// 5: a bug of this program or a problem of the machine, such as a file that cannot be read or written.
     Machine,
-    /// 130 after Ctrl-C, 143 after SIGTERM, as in shells: the command was not finished.
+    /// 129 after SIGHUP, 130 after Ctrl-C, 143 after SIGTERM, as in shells: the command was not finished.
     Interrupted(EndSignal),
 }
 

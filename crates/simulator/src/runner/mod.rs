@@ -26,6 +26,7 @@ pub use shortfall::{LogLoss, Shortfall};
 use std::{collections::BTreeSet, ops::Range};
 
 use compact_str::format_compact;
+use sibcheck_base::interrupt::Grace;
 use sibcheck_checkers::{
     Object,
     history::{self, Action, Actions as _, Header, History, OpId, Operation, Party, Status},
@@ -81,6 +82,8 @@ pub struct Run {
     pub faults: Vec<FaultEffects>,
     /// The number of simulated events after which the run was cut short, if it was.
     pub cut_short: Option<u64>,
+    /// Whether the run was given up, since this process is to end.
+    pub is_abandoned: bool,
     /// Whether the run was aborted because other programs starved the nodes of CPU time.
     pub machine_was_busy: bool,
     /// The faults that this machine could not inject, and the evidence that it lost.
@@ -337,6 +340,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     internal: InternalFaults,
     /// What a scenario has yet to do.
     agenda: Agenda,
+    /// Whether the run was given up after a signal.
+    is_abandoned: bool,
 }
 
 /// Implements [`CausalKnowledge`] with the simulation's upper bounds on what each node knows of the others.
@@ -419,6 +424,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             extended_timeout: None,
             internal: InternalFaults::default(),
             agenda: Agenda::of(plan),
+            is_abandoned: false,
         }
     }
 
@@ -430,8 +436,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Handles events until the last stage is done, or the run has to end.
     fn handle_events(&mut self) {
+        let mut grace = Grace::default();
         while self.stage != RunStage::Done && !self.nodes_have_failed() {
-            if self.cost() >= self.max_events
+            // Every wait for a process ends by itself.
+            self.is_abandoned |= grace.is_over() && self.nodes.processes().is_none();
+            if self.is_abandoned
+                || self.cost() >= self.max_events
                 || self.reached_stop_time()
                 || self.fails_periodic_check()
             {
@@ -535,10 +545,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             situations,
             load,
             cut_short,
+            is_abandoned: false,
             machine_was_busy: false,
             shortfalls: BTreeSet::new(),
         };
         self.check_recovery(&mut run);
+        run.is_abandoned = self.is_abandoned;
         let history = self.history;
         (
             RecordedRun { history, run },
