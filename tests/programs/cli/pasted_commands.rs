@@ -133,3 +133,64 @@ fn commands_of_a_program_can_be_pasted() {
     ];
     assert_repeats(&folder, &arguments);
 }
+
+/// Runs every command that a text prints, and those that these print in turn if they keep a case. Returns their subcommands.
+fn paste_all(folder: &Path, text: &str) -> Vec<String> {
+    let mut subcommands = Vec::new();
+    for line in text.lines() {
+        let starts = ["  sibcheck ", ": sibcheck "].map(|start| line.find(start));
+        let Some(command) = starts
+            .into_iter()
+            .flatten()
+            .map(|at| &line[at + 2..])
+            .next()
+        else {
+            continue;
+        };
+        let output = paste(folder, command);
+        assert!(
+            matches!(output.status.code(), Some(0 | 1 | 4)),
+            "{command}: {output:?}"
+        );
+        assert!(
+            !support::stderr(&output).contains("not replayed"),
+            "{command}: {output:?}"
+        );
+        let subcommand = command.split(' ').nth(1).unwrap();
+        subcommands.push(subcommand.to_owned());
+        if subcommand == "keep" {
+            subcommands.extend(paste_all(folder, &support::stdout(&output)));
+        }
+    }
+    subcommands
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn every_printed_command_runs_whatever_starts_the_program() {
+    if !support::have("python3") {
+        return;
+    }
+    let start = "--env LANG=C --writable . --startup-timeout 20s --node-names node --date 2030-01-31 --max-down 1 --log-never panic";
+    let search =
+        "--dialect lin-kv --nodes 1 --leave-out all,cas --seed 1 --ops 20 --runs 1 --shrink-for 0s";
+    let finding = ["replay", "keep", "replay"];
+    let cases: [(&str, &str, &[&str]); 4] = [
+        ("", "--faults none", &["check"]),
+        ("--bug=forgets", "--faults none", &finding),
+        ("--bug=dies", "--faults none", &finding),
+        (
+            "renamed.log",
+            "--faults upgrade --upgrade-from 'python3 -S store.py'",
+            &finding,
+        ),
+    ];
+    support::for_each_parallel(&cases, |(arguments, faults, expected)| {
+        let store = include_str!("../../fixtures/nodes/wanderer.py");
+        let folder = support::project(&format!("commands{arguments}"), &[("store.py", store)]);
+        let check =
+            format!("check --bin 'python3 -S store.py {arguments}' {start} {search} {faults}");
+        let report = support::run_line(&folder, &check);
+        assert_eq!(paste_all(&folder, &report.stdout), *expected, "{report:?}");
+    });
+}
