@@ -20,6 +20,7 @@ mod property_tests;
 pub mod random;
 pub mod readable;
 pub mod registry;
+pub mod secrets;
 pub mod sorting;
 pub mod stopwatch;
 pub mod temporary;

@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use crate::secrets;
+
 /// Bytes as text. Invalid UTF-8 and ASCII control characters become `\x00`, apart from tabs and line endings. O(length).
 pub fn text(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len());
@@ -29,9 +31,10 @@ pub fn shortened(text: &str, max: usize) -> String {
     }
 }
 
-/// A line of a log as text, without colours, tabs and trailing white space. O(length).
+/// A line of a log as text, without colours, secrets, tabs and trailing white space. O(length).
 pub fn log_line(line: &[u8]) -> String {
-    text(without_colors(line).trim_ascii_end()).replace('\t', "    ")
+    let plain = without_colors(line);
+    text(&secrets::masked_bytes(plain.trim_ascii_end())).replace('\t', "    ")
 }
 
 /// Removes the sequences that set a terminal's colour or style. O(length).

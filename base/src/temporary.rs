@@ -4,13 +4,17 @@
 //! creates a folder can remove those beside it whose lock is free. A folder without such a file is never removed.
 
 use std::{
+    borrow::Cow,
     env,
     fs::{self, File},
     io::{self, Read, Write},
     path::{Path, PathBuf},
 };
 
-use crate::files::{in_folder, remove_folder, temporary_file_in};
+use crate::{
+    files::{self, in_folder, remove_folder, temporary_file_in},
+    secrets,
+};
 
 /// The file that marks a folder as temporary. It holds the name of the machine.
 pub const LOCK_FILE: &str = ".sibcheck-lock";
@@ -18,6 +22,9 @@ pub const LOCK_FILE: &str = ".sibcheck-lock";
 /// How the names of these folders begin: in the system's temporary folder, and in a results folder.
 const SYSTEM_PREFIX: &str = "sibcheck-";
 const NODES_PREFIX: &str = "nodes-";
+
+/// A larger file is a node's data, and not a log or a configuration.
+const MAX_MASKED_BYTES: u64 = 256 << 20;
 
 /// A new folder, which is removed when this value is dropped.
 #[derive(Debug)]
@@ -51,7 +58,8 @@ impl Temporary {
         in_folder(results, || Self::create(results, NODES_PREFIX)).map(Self::keeping_content)
     }
 
-    /// Lets the folder stay for good if something is left in it, such as the files of a node that has failed.
+    /// Lets the folder stay for good if something is left in it, such as the files of a node that has failed. These
+    /// then lose their secrets.
     #[must_use]
     pub const fn keeping_content(mut self) -> Self {
         self.keeps_content = true;
@@ -87,11 +95,31 @@ impl Drop for Temporary {
         if self.lock.is_some() {
             let _ = fs::remove_file(self.path.join(LOCK_FILE));
         }
-        let _ = if self.keeps_content {
-            fs::remove_dir(&self.path)
-        } else {
-            remove_folder(&self.path)
+        if !self.keeps_content {
+            let _ = remove_folder(&self.path);
+        } else if fs::remove_dir(&self.path).is_err() {
+            mask_secrets_in(&self.path);
+        }
+    }
+}
+
+/// Masks the secrets in the files below a folder, as far as they can be read and replaced. Follows no link.
+fn mask_secrets_in(folder: &Path) {
+    let mut pending = vec![folder.to_owned()];
+    while let Some(path) = pending.pop() {
+        let Ok(metadata) = fs::symlink_metadata(&path) else {
+            continue;
         };
+        if metadata.is_dir() {
+            let entries = fs::read_dir(&path).into_iter().flatten().flatten();
+            pending.extend(entries.map(|entry| entry.path()));
+        } else if metadata.is_file()
+            && metadata.len() <= MAX_MASKED_BYTES
+            && let Ok(content) = fs::read(&path)
+            && let Cow::Owned(masked) = secrets::masked_bytes(&content)
+        {
+            let _ = files::write(&path, |out| out.write_all(&masked));
+        }
     }
 }
 

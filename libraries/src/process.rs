@@ -169,9 +169,8 @@ impl Process {
 
     pub(crate) fn stderr(&self) -> String {
         let start = self.stderr_tail.len().saturating_sub(STDERR_EXCERPT_BYTES);
-        String::from_utf8_lossy(&self.stderr_tail[start..])
-            .trim()
-            .to_owned()
+        let log = String::from_utf8_lossy(&self.stderr_tail[start..]);
+        sibcheck_base::secrets::masked(log.trim())
     }
 
     fn signal(&self, signal: Signal) {

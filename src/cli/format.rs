@@ -7,7 +7,7 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
-use sibcheck_base::outside;
+use sibcheck_base::{outside, secrets};
 use sibcheck_reports::{FORMATS, Format, Page, ReportContent, Writer};
 
 use super::{Failure, output};
@@ -65,7 +65,22 @@ fn parser() -> impl TypedValueParser<Value = &'static Format> {
 impl GivenFormat {
     /// Whether the report is for people, and goes to standard output.
     pub(super) fn is_text_on_stdout(&self) -> bool {
-        self.output.is_none() && self.format.name == FORMATS[0].name
+        self.output.is_none() && self.is_for_people()
+    }
+
+    /// Whether the report is the text for people.
+    pub(super) fn is_for_people(&self) -> bool {
+        self.format.name == FORMATS[0].name
+    }
+
+    /// Writes a failure as the report, without the secrets of a command that it quotes.
+    pub(super) fn print_failure(&self, failure: &Failure) {
+        let masked = Failure {
+            exit: failure.exit,
+            message: secrets::masked(&failure.message),
+        };
+        // If stdout is closed, the failure is still written to stderr.
+        let _ = self.print(false, ReportContent::Failure(&masked));
     }
 
     /// Begins a report on standard output.
@@ -83,7 +98,7 @@ impl GivenFormat {
             writer,
             file: self.output.as_deref(),
             text: String::new(),
-            is_for_people: self.format.name == "human",
+            is_for_people: self.is_for_people(),
         }
     }
 
@@ -165,7 +180,7 @@ pub(super) fn report_failure(words: &[String], failure: &Failure) {
             output,
             diagram: Diagram::Never,
         };
-        // If stdout is closed, the failure is still written to stderr.
-        let _ = format.print(false, ReportContent::Failure(failure));
+        secrets::learn(words);
+        format.print_failure(failure);
     }
 }

@@ -89,6 +89,10 @@ impl Arguments {
 }
 
 pub(super) fn fuzz(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
-    let report = check::run(&arguments.check, arguments.job()?, line, None)?;
-    print_report(&report, &arguments.check.format, arguments.check.verbose)
+    let mut report = check::run(&arguments.check, arguments.job()?, line, None)?;
+    print_report(
+        &mut report,
+        &arguments.check.format,
+        arguments.check.verbose,
+    )
 }

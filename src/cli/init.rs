@@ -5,8 +5,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use sibcheck_base::{
     outside::{self, Outside},
+    secrets,
     temporary::Temporary,
 };
+use sibcheck_simulator::plans::Variables;
 
 use sibcheck_engine::SearchPolicy;
 use sibcheck_libraries::Model;
@@ -16,7 +18,7 @@ use crate::{
     job::{RESULTS_FOLDER, flag},
     observer::Observer,
     profile::{FILE_NAME, Template},
-    settings::{NamedDialect, Profile, values::is_dialect_file},
+    settings::{NamedDialect, Options, Profile, values::is_dialect_file},
     subjects::{library::library_flag, program},
 };
 
@@ -56,6 +58,53 @@ pub(super) struct Arguments {
 
     #[command(flatten, next_help_heading = DECLARATIONS)]
     declared: ProfileFlags,
+}
+
+/// A command line as the profile at `path` has it: without secrets, and with paths from its folder. `used` has the words that
+/// started the program.
+fn command_in(path: &Path, command: &str, used: &[String]) -> String {
+    let words = shell_words::split(command).unwrap_or_default();
+    // Paths are the words that starting the program has made absolute.
+    let words = words.into_iter().zip(used).map(|(word, used)| {
+        if word == *used {
+            word
+        } else {
+            from_folder_of(path, &word)
+        }
+    });
+    secrets::masked(&shell_words::join(without_secret_variables(
+        words.collect(),
+    )))
+}
+
+/// The given options as the profile at `path` has them: without secrets, and with paths from its folder.
+fn declared_in(path: &Path, given: &Options) -> Options {
+    let mut declared = given.clone();
+    declared.only_env = given.only_env.as_ref().map(Variables::without_secrets);
+    declared.upgrade_from = given.upgrade_from.as_deref().map(secrets::masked);
+    for writable in declared.writable.iter_mut().flatten() {
+        *writable = from_folder_of(path, &writable.to_string_lossy()).into();
+    }
+    declared
+}
+
+/// The words of a command without the secrets that its `env` sets. The program then inherits these variables.
+fn without_secret_variables(mut words: Vec<String>) -> Vec<String> {
+    if words
+        .first()
+        .is_some_and(|first| Path::new(first).ends_with("env"))
+    {
+        let count = words[1..]
+            .iter()
+            .take_while(|word| word.contains('='))
+            .count();
+        let is_secret = |word: &mut String| {
+            word.split_once('=')
+                .is_some_and(|(name, value)| secrets::is_secret(name, value))
+        };
+        words.extract_if(1..=count, is_secret).for_each(drop);
+    }
+    words
 }
 
 pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -118,21 +167,10 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
             });
         }
     }
-    // Paths are the words that starting the program has made absolute.
-    let words = shell_words::split(&command)
-        .unwrap_or_default()
-        .into_iter()
-        .zip(&probes.program().argv);
-    let words = words.map(|(word, used)| {
-        if word == *used {
-            word
-        } else {
-            from_folder_of(path, &word)
-        }
-    });
+    let declared = declared_in(path, &profile.shared);
     let template = Template {
-        command: shell_words::join(words),
-        declared: &profile.shared,
+        command: command_in(path, &command, &probes.program().argv),
+        declared: &declared,
         has_declared_dialect: profile.only_dialect.is_some(),
         dialects: names,
         prepared: &prepared,
@@ -141,6 +179,12 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     refuse_existing()?;
     output::write_file(path, &text)?;
     output::print_with_commands(&text)?;
+    let given = format!("{command}{}", profile.shared.flags());
+    if secrets::masked(&given) != given {
+        output::note(&format!(
+            "\nwarning: {file} has no secrets; export the variables that hold them, and replace any *** by a way to read them"
+        ));
+    }
     let selection = if path == Path::new(FILE_NAME) {
         String::new()
     } else {

@@ -236,11 +236,13 @@ fn has_passed(plan: &Path) -> bool {
         && verdict["log_violation"].is_null()
 }
 
-/// Reads a plan, with the text to keep. That is written anew if reading has taken a command line out of its origin.
+/// Reads a plan, with the text to keep. That is written anew if it has a command line in its origin, or a secret.
 fn read_to_keep(path: &Path) -> Result<(String, Plan), Failure> {
     let (text, plan) = read_plan(path)?;
     let saved: Json = serde_json::from_str(&text).unwrap_or_default();
-    if saved["origin"] == plan.origin {
+    let variables = plan.setup.machine().env;
+    let has_secrets = variables.is_some_and(|variables| variables != variables.without_secrets());
+    if saved["origin"] == plan.origin && !has_secrets {
         return Ok((text, plan));
     }
     let mut text = Vec::new();

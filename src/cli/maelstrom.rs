@@ -445,13 +445,13 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
         })?;
     // Maelstrom's verdict depends on no earlier failure.
     check.budget.no_kept = true;
-    let report = super::check::run(
+    let mut report = super::check::run(
         &check,
         check.job()?,
         &CommandLine::default(),
         arguments.logging(),
     )?;
-    let exit = print_report(&report, &arguments.format, arguments.verbose)?;
+    let exit = print_report(&mut report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report
         .subjects
         .first()

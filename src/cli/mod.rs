@@ -61,7 +61,6 @@ use sibcheck_process::{
     GUARD_COMMAND, GUARDIAN_COMMAND, NAMESPACE_COMMAND, exec_guarded, run_guardian,
     run_namespace_helper,
 };
-use sibcheck_reports::ReportContent;
 
 use crate::{job::flag, results};
 use command_line::CommandLine;
@@ -262,8 +261,7 @@ pub fn main() -> Exit {
     }
     done.unwrap_or_else(|failure| {
         if let Some(format) = format {
-            // If stdout is closed, the failure is still written to stderr.
-            let _ = format.print(false, ReportContent::Failure(&failure));
+            format.print_failure(&failure);
         }
         output::print_error(&failure.message);
         failure.exit

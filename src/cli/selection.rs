@@ -6,6 +6,7 @@ use clap::Args;
 use sibcheck_base::{
     files,
     outside::{self, Outside},
+    secrets,
 };
 
 use super::{Failure, library::LibraryFlags, output};
@@ -102,6 +103,9 @@ impl Selection {
             ..Subjects::default()
         };
         for mut profile in profiles {
+            for (name, value) in &profile.env {
+                secrets::learn(&[format!("{name}={value}")]);
+            }
             let has_file = profile.file.is_some();
             let selector = |file: Option<&PathBuf>| Selector {
                 profile: file.cloned(),

@@ -6,7 +6,10 @@ use std::{
     time::Duration,
 };
 
-use sibcheck_base::outside::{self, Outside};
+use sibcheck_base::{
+    outside::{self, Outside},
+    secrets,
+};
 use sibcheck_driver::driver::{ClusterStatus, StartingNode};
 
 use crate::results::write_folder;
@@ -38,7 +41,8 @@ pub(super) fn save_logs(results: &Path) -> Option<String> {
 fn copy_logs(nodes: &[StartingNode], results: &Path) -> io::Result<PathBuf> {
     let mut logs = Vec::new();
     for node in nodes {
-        logs.push((format!("{}.stderr", node.name), fs::read(&node.log)?));
+        let log = secrets::masked_bytes(&fs::read(&node.log)?).into_owned();
+        logs.push((format!("{}.stderr", node.name), log));
     }
     write_folder(results, "not-ready", &logs, |_| false)
 }

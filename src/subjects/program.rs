@@ -5,7 +5,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use sibcheck_base::outside;
+use sibcheck_base::{outside, secrets};
 use sibcheck_campaign::{Breach, Planner as _, Purpose, RunError, Subject as _, WantedFaults};
 use sibcheck_driver::driver::{
     FailureKind, NodeFailure, Program, WorkingFiles, why_no_virtual_time,
@@ -74,6 +74,7 @@ impl SelectedProgram {
 fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Failure> {
     let words = shell_words::split(command_line)
         .map_err(|error| Failure::usage(format!("{key} {command_line:?}: {error}")))?;
+    secrets::learn(&words);
     let Some(first) = words.first() else {
         return Err(Failure::usage(format!(
             "{key} is empty: give the program and its arguments"

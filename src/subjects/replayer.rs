@@ -1,18 +1,20 @@
 //! The programs on which saved plans are run: one for all, or one for each folder of plans.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
+    env,
     path::{Path, PathBuf},
+    sync::{Arc, Mutex},
 };
 
-use sibcheck_base::{files, outside};
+use sibcheck_base::{files, outside, registry::lock};
 use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::Claim;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_engine::SearchPolicy;
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::{
-    plans::{Guarantee, Plan, Time},
+    plans::{Guarantee, Plan, Time, Variables},
     scenario::Scenario,
 };
 
@@ -27,13 +29,19 @@ use crate::{
 pub(crate) struct Replayer {
     program: Program,
     profile: Profile,
+    /// The variables whose absence has been reported.
+    missing_variables: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl Replayer {
     /// Looks the profile's program up. Its nodes get folders in `folder`.
     pub(crate) fn new(profile: Profile, folder: &Path) -> Result<Self, Failure> {
         let program = look_up(&profile, folder)?;
-        Ok(Self { program, profile })
+        Ok(Self {
+            program,
+            profile,
+            missing_variables: Arc::default(),
+        })
     }
 
     /// Reads a scenario for the program.
@@ -66,6 +74,15 @@ impl Replayer {
             node_names: None,
             ..self.profile.options(plan.program.as_ref())
         };
+        if let Some(variables) = plan
+            .setup
+            .machine
+            .as_mut()
+            .and_then(|machine| machine.env.as_mut())
+        {
+            variables.fill_from(&options.only_env.clone().unwrap_or_default());
+            self.warn_of_missing(variables, observer);
+        }
         plan.setup.max_down = options.max_down.or(plan.setup.max_down);
         plan.setup.add_log_patterns(options.log_patterns());
         let falls_back_to_real_time =
@@ -105,6 +122,20 @@ impl Replayer {
         program.interrupt = observer.interrupt();
         options.configure(&mut program);
         program
+    }
+
+    /// Warns once of each variable that a plan has only by its name, and that nothing gives a value.
+    fn warn_of_missing(&self, variables: &Variables, observer: &dyn Observer) {
+        for (name, value) in variables.as_map() {
+            let is_set = value.is_some()
+                || self.profile.env.contains_key(name)
+                || env::var_os(name).is_some();
+            if !is_set && lock(&self.missing_variables).insert(name.clone()) {
+                observer.note(&format!(
+                    "warning: a plan takes the variable {name} from the environment, which lacks it; export it"
+                ));
+            }
+        }
     }
 
     /// Adapts a kept plan and its original, and returns the subject for them, whose program `configure` may change.

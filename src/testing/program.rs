@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use sibcheck_base::temporary::Temporary;
+use sibcheck_base::{secrets, temporary::Temporary};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::plans::{LogPattern, LogRule};
@@ -118,7 +118,8 @@ impl Check {
         dialect: Dialect,
     ) -> Result<Tally, Problem> {
         let overrides = self.options()?;
-        let argv = command_line.into_iter().map(Into::into).collect();
+        let argv: Vec<String> = command_line.into_iter().map(Into::into).collect();
+        secrets::learn(&argv);
         // The folder stays if a node has failed in it.
         let folder = Temporary::new("test")
             .map_err(Problem::unknown)?

@@ -10,6 +10,7 @@ use std::{
 };
 
 use sibcheck_base::readable;
+use sibcheck_base::secrets;
 use sibcheck_campaign::logs::PatternCount;
 use sibcheck_simulator::{
     plans::{LogPattern, LogRule},
@@ -164,7 +165,7 @@ fn text_of(bytes: &[u8]) -> Cow<'_, str> {
 }
 
 fn quote(text: &str) -> Box<str> {
-    readable::shortened(text, MAX_QUOTE_CHARS)
+    readable::shortened(&secrets::masked(text), MAX_QUOTE_CHARS)
         .replace('\t', "    ")
         .into()
 }

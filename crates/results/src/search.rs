@@ -49,6 +49,36 @@ impl Report {
             .fold(Exit::Holds, Exit::and)
     }
 
+    /// Masks the secrets in its commands, for a report that is saved or made for CI.
+    #[cfg(feature = "command-line")]
+    pub fn mask_secrets(&mut self) {
+        let mut commands = vec![&mut self.command];
+        if let Some(job) = &mut self.job {
+            commands.extend([&mut job.subject, &mut job.options]);
+        }
+        for result in &mut self.subjects {
+            commands.extend(&mut result.basis.profile);
+            commands.extend(result.proof.as_mut().map(|proof| &mut proof.command));
+            if let Some(program) = &mut result.program {
+                commands.extend([
+                    &mut program.command_line,
+                    &mut program.upgrade_flag,
+                    &mut program.start_flags,
+                    &mut program.scenario_flags,
+                ]);
+            }
+        }
+        let findings = self
+            .libraries
+            .iter_mut()
+            .flat_map(|library| &mut library.findings);
+        let rows = findings.flat_map(|finding| &mut finding.rows);
+        commands.extend(rows.map(|(_, command)| command));
+        for command in commands {
+            *command = sibcheck_base::secrets::masked(command);
+        }
+    }
+
     /// The verdict on one result. A check is never valid if it was interrupted, or if a kept case has tested nothing.
     pub fn outcome_of(&self, result: &SubjectResult) -> Outcome {
         let is_open = |case: &KeptResult| Exit::from(case.state) == Exit::Inconclusive;

@@ -27,8 +27,8 @@ use crate::{
 use flags::Arguments;
 
 pub(super) fn check(arguments: &Arguments, line: &CommandLine) -> Result<Exit, Failure> {
-    let report = run(arguments, arguments.job()?, line, None)?;
-    print_report(&report, &arguments.format, arguments.verbose)
+    let mut report = run(arguments, arguments.job()?, line, None)?;
+    print_report(&mut report, &arguments.format, arguments.verbose)
 }
 
 /// Finds the subjects of the job that these arguments ask for, and has them searched. `logging` is what is printed of the runs
@@ -86,13 +86,17 @@ pub(super) fn run(
 
 /// Writes the report of a check, completes the pages of its findings, and returns how to exit.
 pub(super) fn print_report(
-    report: &Report,
+    report: &mut Report,
     format: &GivenFormat,
     verbose: bool,
 ) -> Result<Exit, Failure> {
+    let print = |report: &Report| format.print(verbose, ReportContent::Check(report));
+    // People paste the commands of the text, so only these stay whole.
+    let printed = format.is_for_people().then(|| print(report));
+    report.mask_secrets();
     complete_pages(report);
-    format
-        .print(verbose, ReportContent::Check(report))
+    printed
+        .unwrap_or_else(|| print(report))
         .map_err(|failure| Failure {
             exit: failure.exit.and(report.exit()),
             ..failure

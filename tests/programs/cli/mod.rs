@@ -7,6 +7,7 @@ mod init;
 mod pasted_commands;
 mod profiles;
 mod report_formats;
+mod secrets;
 mod shards;
 mod terminal_escapes;
 mod user_files;

@@ -10,14 +10,14 @@ use std::sync::{
 };
 
 use serde::{Deserialize, Serialize};
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{outside::Outside, secrets};
 
 /// The maximum length of a line in reports, in characters.
 const MAX_EXCERPT_CHARS: usize = 200;
 
-/// Formats text for reports: escaped onto one line, and truncated.
+/// Formats a node's output for reports: without secrets, escaped onto one line, and truncated.
 pub(super) fn excerpt(text: &str) -> String {
-    let text = text.trim();
+    let text = secrets::masked(text.trim());
     let prefix: String = text.chars().take(MAX_EXCERPT_CHARS).collect();
     let left = text.chars().count() - prefix.chars().count();
     let prefix = Outside(prefix);

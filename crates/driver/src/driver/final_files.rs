@@ -2,7 +2,7 @@
 
 use std::{fs::File, io::Read, path::Path};
 
-use sibcheck_base::outside;
+use sibcheck_base::{outside, secrets};
 use sibcheck_process::node_folder;
 
 use super::Program;
@@ -18,7 +18,7 @@ pub const FILES_EXTENSION: &str = "files";
 const LEFT_OUT: &str = "sibcheck-left-out.txt";
 
 impl Program {
-    /// The regular files that the nodes in a run's folder have written, the smallest first, by their paths in a finding's folder.
+    /// The regular files that the nodes in a run's folder have written, without secrets, the smallest first, by their paths in a finding's folder.
     pub(crate) fn final_files(&self, run: &Path, nodes: u32) -> Vec<(String, Vec<u8>)> {
         let mut all = Vec::new();
         for name in (0..nodes).map(|node| self.names.of(node)) {
@@ -47,6 +47,7 @@ impl Program {
             };
             if kept.len() < MAX_FILES && file.len() <= room && read().is_ok() {
                 room -= content.len() as u64;
+                let content = secrets::masked_bytes(&content).into_owned();
                 kept.push((path.to_string_lossy().into_owned(), content));
             } else {
                 left_out.push(format!("{}: {} bytes\n", outside::path(&path), file.len()));

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, sync::atomic::Ordering};
 
-use sibcheck_base::{registry::lock, sorting::Order};
+use sibcheck_base::{registry::lock, secrets, sorting::Order};
 use sibcheck_campaign::{
     ObservedFeatures, ObservedRun, Planner, Purpose, RunError, RunStatistics, Subject,
     SubjectCapabilities,
@@ -26,10 +26,13 @@ impl Planner for ProgramUnderTest {
         format!("{}{old}{}", self.command(), self.flags_of_run(seed, shape))
     }
 
-    /// Leaves out the command line, which may set secrets, as in `env TOKEN=… ./node`.
+    /// Leaves out the command line and all secrets, since plans are committed.
     fn origin(&self, seed: u64, shape: &Shape) -> String {
         let flags = self.flags_of_run(seed, shape);
-        format!("sibcheck check --dialect {}{flags}", self.dialect_name)
+        secrets::masked(&format!(
+            "sibcheck check --dialect {}{flags}",
+            self.dialect_name
+        ))
     }
 
     fn plan(&self, seed: u64, shape: &Shape) -> Plan {

@@ -3,11 +3,12 @@
 use std::io;
 
 use serde::Serialize;
+use sibcheck_base::secrets;
 
 use super::{NetworkKind, Plan, PlanError, Setup, Time, migrate};
 
 impl Plan {
-    /// Reads and validates a plan of any version. Its origin loses the command line of a program, which may hold secrets.
+    /// Reads and validates a plan of any version. Its origin loses its secrets, and the command line of a program.
     ///
     /// # Errors
     ///
@@ -24,7 +25,7 @@ impl Plan {
             });
         }
         Ok(Self {
-            origin: without_program(plan.origin),
+            origin: secrets::masked(&without_program(plan.origin)),
             ..plan
         })
     }

@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, fmt, str::FromStr, time::Duration};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use sibcheck_base::secrets;
 use sibcheck_base::{
     names::as_text,
     node_clock::{NodeClock, SECOND},
@@ -138,15 +139,40 @@ impl fmt::Display for Date {
     }
 }
 
-/// Environment variables, each written as `NAME=VALUE`, or as `NAME` if its value is inherited.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "Vec<String>", into = "Vec<String>")]
+/// Environment variables, each written as `NAME=VALUE`, or as `NAME` if its value is inherited. A file has no secret's value.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "Vec<String>")]
 pub struct Variables(BTreeMap<String, Option<String>>);
 
 impl Variables {
     /// The values by name.
     pub const fn as_map(&self) -> &BTreeMap<String, Option<String>> {
         &self.0
+    }
+
+    /// The same variables, of which the secret ones are inherited.
+    #[must_use]
+    pub fn without_secrets(&self) -> Self {
+        let mut variables = self.clone();
+        for (name, value) in &mut variables.0 {
+            value.take_if(|value| secrets::is_secret(name, value));
+        }
+        variables
+    }
+
+    /// Gives those that are inherited the values that `declared` has for them.
+    pub fn fill_from(&mut self, declared: &Self) {
+        for (name, value) in &mut self.0 {
+            if value.is_none() {
+                *value = declared.0.get(name).cloned().flatten();
+            }
+        }
+    }
+}
+
+impl Serialize for Variables {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Vec::from(self.without_secrets()).serialize(serializer)
     }
 }
 
@@ -170,6 +196,7 @@ impl TryFrom<Vec<String>> for Variables {
             }
             variables.insert(name.to_owned(), value.map(str::to_owned));
         }
+        secrets::learn(&items);
         Ok(Self(variables))
     }
 }

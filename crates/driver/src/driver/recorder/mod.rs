@@ -8,6 +8,7 @@ mod log_reader;
 use std::{collections::BTreeMap, sync::Arc};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
+use sibcheck_base::secrets;
 use sibcheck_base::time::nanos;
 use sibcheck_campaign::logs::{LogLine, LogViolation, PatternCount};
 use sibcheck_clocks::Actor;
@@ -309,11 +310,13 @@ impl<W: Workload> External<'_, W> {
         message
     }
 
-    /// Each node's stderr, by name; nodes that wrote none are left out.
+    /// Each node's stderr without secrets, by name; nodes that wrote none are left out.
     pub fn logs(&self) -> Vec<(String, Vec<u8>)> {
         let logs = self.recorder.logs.iter();
-        let logs =
-            logs.map(|(node, (file, _))| (self.names[*node as usize].to_string(), file.read().1));
+        let logs = logs.map(|(node, (file, _))| {
+            let log = secrets::masked_bytes(&file.read().1).into_owned();
+            (self.names[*node as usize].to_string(), log)
+        });
         logs.filter(|(_, text)| !text.is_empty()).collect()
     }
 
