@@ -51,6 +51,15 @@ fn check_quickly(folder: &Path, bin: &str, flags: &str) -> CommandOutput {
 }
 
 #[test]
+fn a_refused_hard_link_is_no_failure_of_the_node() {
+    if support::have("python3") && support::has_virtual_time() && sibcheck_process::can_confine() {
+        let folder = guest_project("hard-link", "store.py");
+        let bin = format!("python3 -S store.py --link={}/user", folder.display());
+        check_quickly(&folder, &bin, "--time virtual").expect(2, &["/user/notes, since"]);
+    }
+}
+
+#[test]
 fn no_fault_changes_a_file_that_a_node_has_linked() {
     if !support::have("python3") || !support::has_virtual_time() {
         return;
@@ -82,7 +91,7 @@ fn no_fault_changes_a_file_that_a_node_has_linked() {
         for habit in ["link", "move"] {
             let bin = format!("python3 -S store.py --{habit}={}", user.display());
             let line = format!(
-                "check --bin '{bin}' {flags} --time virtual --all-faults-at-once --faults {faults}"
+                "check --bin '{bin}' {flags} --time virtual --all-faults-at-once --faults {faults} --writable user"
             );
             let output = run_line(&folder, &line);
             assert_eq!(snapshot(&user), before, "{faults}, {habit}");

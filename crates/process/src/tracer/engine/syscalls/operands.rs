@@ -44,6 +44,8 @@ pub(super) struct Change {
     pub(super) file: Operand,
     /// The name that a rename removes.
     pub(super) old_name: Option<Operand>,
+    /// The file that gets a further name.
+    pub(super) linked: Option<Operand>,
 }
 
 impl Change {
@@ -72,10 +74,16 @@ impl Change {
             "renameat" | "renameat2" => Some(at(0)),
             _ => None,
         };
+        let linked = match call.name {
+            "link" => Some(path(0)),
+            "linkat" => Some(at(0)),
+            _ => None,
+        };
         Self {
             effect,
             file,
             old_name,
+            linked,
         }
     }
 }

@@ -103,7 +103,11 @@ impl Outside {
     /// Records a change that has failed for lack of permission, unless the node may write there.
     fn on_denial(&mut self, change: &Change, tid: i32) {
         let program = &self.confinement.program;
-        let names = change.old_name.iter().chain([&change.file]);
+        let names = change
+            .old_name
+            .iter()
+            .chain(&change.linked)
+            .chain([&change.file]);
         let mut paths = names.filter_map(|name| absolute(name, tid)).map(resolved);
         let refused = paths.find(|path| !self.is_own(path) && !program.is_shared(path));
         if let Some(path) = refused.filter(|_| program.is_enforced()) {
@@ -170,7 +174,8 @@ fn on_result(tracer: &mut Tracer, call: &Call, change: &Change, flags: i32) -> n
         return Ok(());
     };
     let result = call.registers.result();
-    if result == failure(Errno::EACCES) {
+    // Landlock refuses a hard link to a file outside as if that were on another device.
+    if result == failure(Errno::EACCES) || result == failure(Errno::EXDEV) {
         outside.on_denial(change, call.tid);
     }
     let Ok(number) = u32::try_from(result) else {
