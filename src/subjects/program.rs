@@ -186,14 +186,10 @@ pub(crate) fn look_up(profile: &Profile, folder: &Path) -> Result<Program, Failu
 pub(crate) fn confinement(program: &Program, profile: &Profile) -> Result<Confinement, Failure> {
     let paths_of = |options: &Options| options.writable.clone().unwrap_or_default();
     let mut writable = paths_of(&profile.overrides);
-    if let Some(file) = &profile.file {
-        let tables = profile.by_dialect.values().chain([&profile.shared]);
-        writable.extend(
-            tables
-                .flat_map(paths_of)
-                .map(|path| file.with_file_name("").join(path)),
-        );
-    }
+    let file = profile.file.clone().unwrap_or_default();
+    let tables = profile.by_dialect.values().chain([&profile.shared]);
+    let of_tables = tables.flat_map(paths_of);
+    writable.extend(of_tables.map(|path| file.with_file_name("").join(path)));
     if let Some(missing) = writable.iter().find(|path| !path.exists()) {
         return Err(Failure::usage(format!(
             "the writable path {} does not exist; create it, or name its folder",

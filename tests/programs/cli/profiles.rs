@@ -20,8 +20,9 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
         let folder = storage_project(&format!("profile-full-{time}"));
         let read = |file: &str| fs::read_to_string(folder.join(file)).unwrap();
         fs::write(folder.join("starts"), "").unwrap();
-        let init =
-            format!("init --bin 'python3 storage.py Memory starts' --time {time} --faults none");
+        let init = format!(
+            "init --bin 'python3 storage.py Memory starts' --writable starts --time {time} --faults none"
+        );
         run_line(&folder, &init).expect(0, &["dialects = [\"lin-kv\"]", "nodes = 1", "\"cas\""]);
         let suggested = read("sibcheck.toml");
         let (declared, probed) = suggested.split_once("saves that probe.").unwrap();
