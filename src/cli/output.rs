@@ -14,7 +14,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressFinish};
 use sibcheck_base::{
     files,
     outside::{self, Outside, OutsideLines},
-    readable,
+    readable, secrets,
     stopwatch::Stopwatch,
 };
 use sibcheck_reports::Canvas;
@@ -58,9 +58,13 @@ pub(super) fn save(path: &Path, report: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Writes a line to stderr immediately. Errors are ignored, since a closed stderr must not end a campaign.
+/// Writes a line to stderr immediately. Only a terminal gets its secrets. Errors are ignored, since a closed stderr must not end
+/// a campaign.
 pub(super) fn note(line: &str) {
-    let line = without_runner_commands(&escape_controls(line));
+    let mut line = without_runner_commands(&escape_controls(line));
+    if !io::stderr().is_terminal() {
+        line = secrets::masked(&line);
+    }
     let _ = BARS.suspend(|| writeln!(anstream::stderr(), "{line}"));
     *LAST_OUTPUT.lock().unwrap_or_else(PoisonError::into_inner) = Stopwatch::start();
 }

@@ -65,7 +65,8 @@ fn no_file_and_no_format_for_ci_has_a_secret() {
         let folder = secret_project(&format!("{format}-{bug}"));
         let check = format!("sibcheck check {} {QUICK} {flags}", planted(bug));
         let script = format!("STORE_TOKEN=i-hunter2 {check} --format {format} --output report");
-        run_script(&folder, &script).expect(*code, &[]);
+        let output = run_script(&folder, &script).expect(*code, &[]);
+        assert!(!output.stderr.contains(SECRET), "{output:?}");
         assert!(!fs::read(folder.join("report")).unwrap().is_empty());
         assert_no_secret(&folder);
     });
