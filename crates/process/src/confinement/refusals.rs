@@ -119,15 +119,17 @@ impl fmt::Display for Refusal {
             "sibcheck did not let it change {}, since a node may change only its own folder, temporary files and caches",
             outside::path(path)
         )?;
-        if let Some(environment) = path.ancestors().find(|path| places::is_environment(path)) {
-            return write!(
-                f,
-                "install its packages first, and let the launcher leave them alone, as `uv run --no-sync` does; or allow the change with {}",
-                writable_flag(environment)
-            );
-        }
         // A node that writes a new file needs its folder.
         let existing = path.ancestors().find(|path| path.exists()).unwrap_or(path);
+        let environment = path.ancestors().find(|path| places::is_environment(path));
+        if environment.is_some() || path.ends_with(".venv") {
+            return write!(
+                f,
+                "install its packages first, as `uv sync` does, and let the launcher leave them alone, as `uv run --no-sync` does; \
+                 or allow the change with {}",
+                writable_flag(environment.unwrap_or(existing))
+            );
+        }
         write!(
             f,
             "give it a relative path that does not exist in your directory, and each node has its own file; \
