@@ -75,6 +75,7 @@ impl RunRecorder<'_> {
             run.notes
                 .extend(notes.filter(|note| !traceback::is_quoted_in(note, &failure)));
             match self.save(path, plan, observed) {
+                Ok(_) if sibcheck_base::interrupt::has_cut() => {}
                 Ok(folder) => run.saved = Some(folder),
                 Err(error) => run.notes.push(format!(
                     "failed to save the run in {}: {error}; name another folder with --results",

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::{files, outside};
+use sibcheck_base::{files, interrupt, outside};
 use sibcheck_campaign::{ObservedRun, kept};
 use sibcheck_driver::driver::FILES_EXTENSION;
 
@@ -173,15 +173,21 @@ pub(crate) fn files_of_run(plan: &Plan, observed: &ObservedRun) -> io::Result<Ve
     let mut files: Vec<File> = vec![
         (PLAN_FILE.to_owned(), bytes_of(plan)?),
         (HISTORY_FILE.to_owned(), history),
-        (TRACE_FILE.to_owned(), trace::text(trace).into_bytes()),
-        (
-            TIMELINE_FILE.to_owned(),
-            timeline::text(&*run.history, trace).into_bytes(),
-        ),
         (VERDICT_FILE.to_owned(), verdict),
-        (PAGE_FILE.to_owned(), page::of_run(observed).into_bytes()),
     ];
-    files.extend(timeline::pcap(trace)?.map(|packets| (TRAFFIC_FILE.to_owned(), packets)));
+    let texts: [(&str, &dyn Fn() -> String); 3] = [
+        (TRACE_FILE, &|| trace::text(trace)),
+        (TIMELINE_FILE, &|| timeline::text(&*run.history, trace)),
+        (PAGE_FILE, &|| page::of_run(observed)),
+    ];
+    // A signal cuts a long trace short, and no part of one is saved.
+    for (name, text) in texts.into_iter().take_while(|_| !interrupt::has_cut()) {
+        let text = text();
+        files.extend((!interrupt::has_cut()).then(|| (name.to_owned(), text.into_bytes())));
+    }
+    if !interrupt::has_cut() {
+        files.extend(timeline::pcap(trace)?.map(|packets| (TRAFFIC_FILE.to_owned(), packets)));
+    }
     let logs = logs.iter();
     files.extend(logs.map(|(node, log)| (format!("{node}.{LOG_EXTENSION}"), log.clone())));
     files.extend_from_slice(of_nodes);

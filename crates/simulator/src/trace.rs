@@ -123,7 +123,7 @@ impl TraceEvent {
 
 /// A trace as it is saved, and as two traces are compared.
 pub fn text(trace: &[TraceEvent]) -> String {
-    let lines = trace.iter().filter_map(TraceEvent::line);
+    let lines = sibcheck_base::interrupt::until_ending(trace).filter_map(TraceEvent::line);
     lines.map(|line| line + "\n").collect()
 }
 

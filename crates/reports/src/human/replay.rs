@@ -69,8 +69,9 @@ pub(super) fn write_replay(
             write_notes(out, "note", run.notes.iter().cloned(), width)?;
         }
     }
-    for (path, _) in &replayed.unreadable {
+    for (path, failure) in &replayed.unreadable {
         if let Some(run) = replayed.runs.get(path)
+            && failure.exit == Exit::Node
             && !(run.timeline.is_empty() && run.notes.is_empty())
         {
             writeln!(

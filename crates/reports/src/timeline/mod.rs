@@ -13,7 +13,7 @@ mod trace;
 
 use std::fmt::{self, Write as _};
 
-use sibcheck_base::outside::Outside;
+use sibcheck_base::{interrupt::until_ending, outside::Outside};
 use sibcheck_checkers::AnyCheckedHistory;
 use sibcheck_simulator::trace::TraceEvent;
 
@@ -100,16 +100,14 @@ impl fmt::Display for TimelineRow {
 
 /// The rows of a run. O(length of the trace + operations · log).
 pub(crate) fn rows(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<TimelineRow> {
-    let rows = trace
-        .iter()
-        .filter_map(|event| trace::row(event, checked.metadata().nodes));
+    let rows = until_ending(trace).filter_map(|event| trace::row(event, checked.metadata().nodes));
     history::merge(checked, rows.collect())
 }
 
 /// The timeline of a run as text, with a line for each event.
 pub fn text(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> String {
     let mut text = String::new();
-    for row in rows(checked, trace) {
+    for row in until_ending(rows(checked, trace)) {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{row}");
     }

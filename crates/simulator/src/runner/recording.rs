@@ -1,6 +1,7 @@
 //! Turns what the simulation has recorded into a trace. Most runs pass, and never pay for that.
 
 use serde_json::value::{RawValue, to_raw_value};
+use sibcheck_base::interrupt::until_ending;
 use sibcheck_checkers::history::Name;
 
 use crate::{
@@ -43,7 +44,7 @@ impl<M: Clone> Recording<M> {
         let mut trace = Vec::new();
         let mut written = 0;
         let mut changes = nodes.state_changes().iter().peekable();
-        for TraceEntry { at, what } in &self.0 {
+        for TraceEntry { at, what } in until_ending(&self.0) {
             while let Some(change) = changes.next_if(|change| change.at < *at) {
                 trace.push(state_event(change));
             }
