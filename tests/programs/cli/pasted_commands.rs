@@ -173,7 +173,7 @@ fn every_printed_command_runs_whatever_starts_the_program() {
     }
     let start = "--env LANG=C --writable . --startup-timeout 20s --node-names node --date 2030-01-31 --max-down 1 --log-never panic";
     let search =
-        "--dialect lin-kv --nodes 1 --leave-out all,cas --seed 1 --ops 20 --runs 1 --shrink-for 0s";
+        "--dialect lin-kv --nodes 1 --leave-out all,cas --seed 1 --ops 20 --runs 2 --shrink-for 0s";
     let finding = ["replay", "keep", "replay"];
     let cases: [(&str, &str, &[&str]); 4] = [
         ("", "--faults none", &["check"]),

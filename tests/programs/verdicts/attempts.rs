@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 use crate::support::{CommandOutput, TEST_NODES, empty_folder, for_each_parallel, have, run_line};
 
 fn check_in(folder: &Path, habit: &str) -> CommandOutput {
-    let check = "check --seed 1 --runs 1 --ops 30 --leave-out all,cas --shrink-for 0s --jobs 1";
+    let check = "check --seed 1 --runs 1 --ops 30 --leave-out all,cas --shrink-for 0s --jobs 1 --writable ..";
     let bin = format!("python3 {TEST_NODES}/attempts.py {habit}");
     run_line(folder, &format!("{check} --bin '{bin}'"))
 }

@@ -106,7 +106,7 @@ fn state_outside_a_run_makes_a_failure_inconclusive() {
     };
     check(&folder, "data.log", "--writable data.log").expect(3, &["no finding", "/data.log"]);
     assert_ne!(fs::read_to_string(folder.join("data.log")).unwrap(), "");
-    check(&folder, "@home/.cache/journal", "--time lockstep").expect(3, &[".cache/journal"]);
+    check(&folder, "@home/.cache/journal", "").expect(3, &[".cache/journal"]);
     let shared = Temporary::new("shared").unwrap();
     let journal = shared.path().join("journal").display().to_string();
     check(&folder, &journal, "").expect(3, &[&journal]);
@@ -134,7 +134,7 @@ fn each_node_has_a_temporary_folder_that_ends_with_its_run() {
     };
     let script = format!(
         "mkdir tmp; TMPDIR=$PWD/tmp sibcheck check --bin 'python3 -S store.py @tmp/new.log' {}",
-        QUICK.replace("none", "crash")
+        QUICK.replace("none", "crash").replace("20", "100")
     );
     run_script(&folder, &script).expect(0, &["crash"]);
     assert_eq!(fs::read_dir(folder.join("tmp")).unwrap().count(), 0);

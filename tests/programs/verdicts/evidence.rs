@@ -145,7 +145,11 @@ fn a_race_that_does_not_come_back_is_reported_with_all_its_evidence() {
     let folder = empty_folder("evidence-race");
     // All runs share the node's marker, so a write is lost only once.
     let mark = folder.join("mark").display().to_string();
-    let output = check_node(&folder, &format!("loses_once.py {mark}"), &[]);
+    let output = check_node(
+        &folder,
+        &format!("loses_once.py {mark}"),
+        &["--writable", "."],
+    );
     let output = output.expect(
         1,
         &[
@@ -198,7 +202,11 @@ fn a_node_that_dies_in_a_repeat_takes_nothing_back() {
     }
     let folder = empty_folder("evidence-dies-later");
     let count = folder.join("count").display().to_string();
-    let output = check_node(&folder, &format!("dies_later.py {count}"), &[]);
+    let output = check_node(
+        &folder,
+        &format!("dies_later.py {count}"),
+        &["--writable", "."],
+    );
     output.expect(
         1,
         &["VIOLATED", "in a repeat, node n1 died (exit status: 3)"],

@@ -228,7 +228,7 @@ fn an_interrupted_replay_reports_what_it_has() {
     for (habit, code, first) in [("", 1, "violated"), ("syncs", 143, "valid")] {
         let script = format!(
             "rm -f hung; mkdir -p tmp
-             HANG=$PWD/hung TMPDIR=$PWD/tmp sibcheck replay --bin 'python3 node.py hangs {habit}' &
+             HANG=$PWD/hung TMPDIR=$PWD/tmp sibcheck replay --writable . --bin 'python3 node.py hangs {habit}' &
              until [ -e hung ]; do kill -0 $!; sleep 0.05; done
              kill $!; wait $!"
         );
