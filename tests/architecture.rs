@@ -255,6 +255,7 @@ const LAYERS: [(&str, &[&str]); 3] = [
             "workloads",
             "plans",
             "nodes",
+            "cluster",
             "runner",
             "scenario",
         ],

@@ -1,7 +1,7 @@
 //! Runs plans on replicated stores, in one process and in virtual time.
 //!
-//! [`runner::drive`] plays the clients of a [`plans::Plan`] against [`nodes`] over a network that [`simulation`] makes
-//! faulty, and returns the history. Users depend on `sibcheck`.
+//! [`runner::drive`] plays the clients of a [`plans::Plan`] against a [`cluster`]: [`nodes`] on a network that [`simulation`]
+//! makes faulty. It returns the history.
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
@@ -11,6 +11,7 @@
 )]
 
 pub mod choices;
+pub mod cluster;
 pub mod durations;
 pub mod facts;
 pub mod nodes;

@@ -5,12 +5,11 @@ use sibcheck_process::now;
 use sibcheck_simulator::{
     nodes::{NextEvent, Nodes as _, Output, Processes as _, Progress},
     simulation::Nanos,
-    workloads::Workload,
 };
 
 use super::{External, Packet};
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// In lockstep and in virtual time, lets nodes do what is due before the next event. Returns `None` if nothing is.
     pub(super) fn run_before(&mut self, next: NextEvent) -> Option<Progress<Packet>> {
         // Nodes with work due before the timeout may still respond.

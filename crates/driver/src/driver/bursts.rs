@@ -1,11 +1,11 @@
 //! Lets the handlers of a node overlap: it gets several messages at once, and its threads may be preempted.
 
 use sibcheck_process::Process;
-use sibcheck_simulator::{nodes::Output, workloads::Workload};
+use sibcheck_simulator::nodes::Output;
 
 use super::{External, member, wire::Packet};
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Whether a running node has had more than one thread.
     pub(crate) fn have_threads(&self) -> bool {
         member::processes(&self.members).any(Process::has_had_threads)

@@ -1,46 +1,70 @@
-//! Converts between the operations of clients and their messages.
+//! Makes the messages of clients, and takes the responses to them.
+
+use std::sync::Arc;
 
 use serde_json::json;
-use sibcheck_simulator::workloads::{ClientRequest, Codec as _, Workload};
 
-use super::{External, Packet, SentRequest, Wire, parse};
+use super::{External, Packet, SentRequest, Wire, parse, routing::Body};
 use crate::big_integers::to_text;
 
-impl<W: Workload> External<'_, W> {
+/// A request of a client, apart from its body.
+pub(super) struct Envelope<'a> {
+    /// The id of the request. A retry has that of its first attempt.
+    pub(super) id: u32,
+    /// The number of the client.
+    pub(super) client: u32,
+    pub(super) client_name: &'a str,
+    pub(super) msg_id: u64,
+    /// The position of the node that gets it.
+    pub(super) node: u32,
+    /// Its type, for messages.
+    pub(super) kind: &'a str,
+}
+
+/// A response that has reached its client.
+pub(super) struct Response {
+    /// The position of the node that wrote it.
+    pub(super) node: u32,
+    /// The id of its request.
+    pub(super) request: u32,
+    pub(super) body: Arc<Body>,
+}
+
+impl External {
     /// Records a request, and returns its message.
-    pub(super) fn encode_request(&mut self, request: &ClientRequest<W>) -> Packet {
-        let (mut body, context) = self.codec.encode(request);
-        let client = request.identity;
-        let by_msg_id = self.by_msg_id.entry(client).or_default();
-        by_msg_id.push(request.id);
-        let msg_id = by_msg_id.len() as u64;
+    pub(super) fn add_request(&mut self, envelope: &Envelope<'_>, mut body: Body) -> Packet {
+        let Envelope {
+            id,
+            client,
+            client_name,
+            msg_id,
+            ..
+        } = *envelope;
+        self.by_msg_id.insert((client, msg_id), id);
+        self.completed.remove(&(client, msg_id));
         body.insert("msg_id".into(), msg_id.into());
-        self.clients.insert(request.client.as_str().into(), client);
+        self.clients.insert(client_name.into(), client);
         let sent = SentRequest {
             client,
             msg_id,
-            context,
+            kind: envelope.kind.into(),
             node: None,
             answered: false,
             abandoned: false,
-            is_retry: self.requests.contains_key(&request.id),
+            is_retry: self.requests.contains_key(&id),
         };
-        self.requests.insert(request.id, sent);
-        let to = &self.names[request.node as usize];
-        let message = json!({"src": request.client, "dest": to, "body": body});
+        self.requests.insert(id, sent);
+        let to = &self.names[envelope.node as usize];
+        let message = json!({"src": client_name, "dest": to, "body": body});
         Wire::Request {
-            request: request.id,
+            request: id,
             line: to_text(&message).into(),
         }
         .into()
     }
 
-    /// Returns the id of the request that a message responds to, and what it says.
-    pub(super) fn decode_response(
-        &mut self,
-        client: u32,
-        message: Packet,
-    ) -> Option<(u32, W::Reply)> {
+    /// The response in a message that has reached a client, unless it is none or a duplicate.
+    pub(super) fn take_response(&mut self, client: u32, message: Packet) -> Option<Response> {
         let Wire::Answer {
             node,
             request,
@@ -53,12 +77,19 @@ impl<W: Workload> External<'_, W> {
         if parse::id(&body, "in_reply_to").is_some_and(|id| !self.completed.insert((client, id))) {
             return None;
         }
-        let context = &self.requests.get(&request)?.context;
-        match self.codec.decode(context, &body) {
-            Ok(reply) => Some((request, reply)),
-            Err(why) => {
-                self.fail_response(node, request, &body, &why);
-                None
+        Some(Response {
+            node,
+            request,
+            body,
+        })
+    }
+
+    /// Stops awaiting a request, so that a response without `in_reply_to` belongs to the next one of its client.
+    pub(super) fn abandon_request(&mut self, request: u32) {
+        if let Some(sent) = self.requests.get_mut(&request) {
+            sent.abandoned = true;
+            if let Some(in_flight) = self.in_flight.get_mut(&sent.client) {
+                in_flight.retain(|id| *id != request);
             }
         }
     }

@@ -1,15 +1,18 @@
 //! Sends scripted lines to one temporary node and collects its messages.
+//!
+//! A script has its own `init` and envelopes, and expects the exact messages. So it gets a process, and no cluster.
 
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::{ExternalError, Idle, SpawnOptions, StdoutLine};
+use sibcheck_process::{ExternalError, Idle, Process, SpawnOptions, StdoutLine, WaitOutcome};
 
 use super::failures;
 use super::{
-    NodeFailure, Program,
+    FailureKind, NodeFailure, Program,
     framing::{self, Framer},
-    probes::node::ProbeNode,
+    parse,
+    silence::Silence,
 };
 
 /// How long to wait after each line for a program that never becomes idle.
@@ -55,33 +58,60 @@ fn run_script(
     let launch = program
         .launch(name, folder.join(name), folder.join("stderr"))
         .map_err(failed)?;
-    let mut node = ProbeNode::spawn(&launch, &SpawnOptions::default(), program.busy_timeout)
-        .map_err(failed)?;
+    let mut process = Process::spawn(&launch, &SpawnOptions::default()).map_err(failed)?;
+    process.set_idle_timeout(program.busy_timeout);
     let mut start_timeout = program.startup_timeout;
     for line in input {
-        node.process.send(line, lines).map_err(failed)?;
-        while let Idle::Never(_) = node.process.settle(lines).map_err(failed)? {
+        process.send(line, lines).map_err(failed)?;
+        while let Idle::Never(_) = process.settle(lines).map_err(failed)? {
             if !lines.is_empty() || start_timeout.is_zero() {
                 // It has started, but never becomes idle.
-                node.process.set_idle_timeout(BUSY_NODE_TIMEOUT);
+                process.set_idle_timeout(BUSY_NODE_TIMEOUT);
                 break;
             }
             start_timeout = start_timeout.saturating_sub(program.busy_timeout);
         }
     }
     let has_started = |lines: &[StdoutLine]| expected == 0 || !lines.is_empty();
-    node.wait_until(program.startup_timeout, lines, has_started)
-        .map_err(failed)?;
+    wait_until(&mut process, program.startup_timeout, lines, has_started).map_err(failed)?;
     let is_done = |lines: &[StdoutLine]| {
         let (parsed, malformed) = messages(lines);
         malformed.is_some() || parsed.len() >= expected
     };
-    node.wait_until(timeout, lines, is_done).map_err(failed)?;
-    node.take_unfinished(lines);
+    wait_until(&mut process, timeout, lines, is_done).map_err(failed)?;
+    if parse::objects(process.unfinished()).is_ok_and(|objects| !objects.is_empty()) {
+        process.take_unfinished(lines);
+    }
     if lines.is_empty() && expected > 0 {
         let is_response = |message: &Map<String, Json>| message.contains_key("body");
-        let stalled = node.process.was_held_up();
-        return Err(node.silence("no response arrived", (false, stalled), is_response));
+        let stalled = process.was_held_up();
+        let silence = Silence::diagnose(&mut process, (false, stalled), is_response);
+        let expectation = "it should answer init with init_ok";
+        return Err(silence.failure(
+            FailureKind::Silence,
+            name,
+            "no response arrived",
+            expectation,
+        ));
+    }
+    Ok(())
+}
+
+/// Waits in real time until `is_done` holds or `timeout` expires.
+fn wait_until(
+    process: &mut Process,
+    timeout: Duration,
+    lines: &mut Vec<StdoutLine>,
+    is_done: impl Fn(&[StdoutLine]) -> bool,
+) -> Result<(), ExternalError> {
+    const POLL_INTERVAL: Duration = Duration::from_millis(20);
+    let mut left = timeout;
+    while !is_done(lines) && !left.is_zero() {
+        let slice = POLL_INTERVAL.min(left);
+        if process.wait(slice, lines)? == WaitOutcome::ForEver {
+            break;
+        }
+        left -= slice;
     }
     Ok(())
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use sibcheck_simulator::{nodes::Output, simulation::Address, workloads::Workload};
+use sibcheck_simulator::{nodes::Output, simulation::Address};
 
 use super::{External, Packet, Wire};
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Delivers a message, or holds it back until a starting node is ready.
     pub(super) fn deliver_packet(
         &mut self,

@@ -12,14 +12,13 @@ use sibcheck_process::{
     node_folder::{self, Listing, NodeFolder},
     sparse,
 };
-use sibcheck_simulator::workloads::Workload;
 
 use super::{External, FailureKind};
 
 /// The folder of the backups, beside the folders of the nodes.
 const BACKUPS: &str = "copies-of-disks";
 
-impl<W: Workload> External<'_, W> {
+impl External {
     fn folder_of(&self, node: u32) -> PathBuf {
         self.folder.join(self.names[node as usize].as_str())
     }

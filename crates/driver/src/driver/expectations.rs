@@ -31,10 +31,12 @@ const fn needs_convergence(invariant: Invariant) -> bool {
     )
 }
 
-/// The expectations of one run.
-#[derive(Clone, Copy, Debug)]
+/// The expectations of one run. The default is to expect nothing.
+#[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Expectations {
+    /// Whether nodes agree with each other before they respond.
+    pub(super) needs_consensus: bool,
     /// The number of unanswered requests after which a program counts as unresponsive; `None` with faults, which can
     /// silence a correct program.
     pub(super) max_unanswered: Option<u32>,
@@ -54,6 +56,7 @@ impl Expectations {
     pub(super) fn of(plan: &Plan, needs_consensus: bool) -> Self {
         let is_number = |key: &str| key.parse::<u64>().is_ok();
         Self {
+            needs_consensus,
             max_unanswered: plan
                 .faults
                 .is_empty()

@@ -1,6 +1,6 @@
 //! Turns invalid output and errors of processes into failures of nodes.
 
-use sibcheck_process::{ConfinementRole, ExternalError};
+use sibcheck_process::{ConfinementRole, ExternalError, Process};
 
 use super::{
     FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, confinement, deviations::excerpt,
@@ -37,7 +37,7 @@ pub(super) fn line_failure(line: &BadLine<'_>) -> NodeFailure {
     NodeFailure::with_message(FailureKind::Output, message, None)
 }
 
-/// The failure of a probed node that wrote something other than a message.
+/// The failure of a node in a conversation that wrote something other than a message.
 pub(super) fn of_malformed(node: &str, malformed: &MalformedText) -> NodeFailure {
     line_failure(&BadLine {
         node,
@@ -55,6 +55,19 @@ pub(super) const fn is_exit(error: &ExternalError) -> bool {
         error,
         ExternalError::Died { .. } | ExternalError::Closed { .. }
     )
+}
+
+/// If an error means that the program's clock cannot be simulated, the reason and the remedy.
+pub(super) fn why_untraceable(error: &ExternalError) -> Option<String> {
+    match error {
+        ExternalError::System {
+            action: Process::TRACE,
+            source,
+            remedy,
+            ..
+        } => Some(format!("{source}; {remedy}")),
+        _ => None,
+    }
 }
 
 /// The failure of a process, whose error already contains the node and the remedy.

@@ -10,7 +10,6 @@ use sibcheck_process::{PlannedError, Process};
 use sibcheck_simulator::{
     nodes::{FaultEvent, FaultRequest, Output},
     simulation::Death,
-    workloads::Workload,
 };
 
 use super::{External, Packet, deviations::excerpt, parse};
@@ -53,7 +52,7 @@ impl InternalFaults {
     }
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Does to a node what an internal fault needs.
     pub(super) fn handle_fault(
         &mut self,

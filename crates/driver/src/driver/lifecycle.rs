@@ -5,9 +5,7 @@ use std::{path::PathBuf, sync::atomic::Ordering, time::Duration};
 use sibcheck_process::{
     ExternalError, Idle, Launch, NotIdleReason, Process, Role, StdoutLine, WaitOutcome, now,
 };
-use sibcheck_simulator::{
-    nodes::Output, runner::Shortfall, simulation::Death, workloads::Workload,
-};
+use sibcheck_simulator::{nodes::Output, runner::Shortfall, simulation::Death};
 
 use super::{
     Deviation, External, FailureKind, NodeFailure, Packet, Transport, failures, framing::Framer,
@@ -23,7 +21,7 @@ const SERVER_GRACE: Duration = Duration::from_secs(5);
 /// How long a node that is known not to exit may take to log something about the end of its input.
 const LOG_GRACE: Duration = Duration::from_millis(20);
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Shuts down all nodes: closes their input, and kills those that have not exited after a grace period,
     /// with all their child processes. There is no grace period if the program is known not to exit by
     /// itself. The logs are checked to their end, unless the nodes lose their network or get no time to exit.
@@ -150,6 +148,9 @@ impl<W: Workload> External<'_, W> {
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
         self.usage.timers += 1;
         self.storm.on_timer(node);
+        if !lines.is_empty() {
+            self.activity.on_own_output(node, self.time.now());
+        }
         self.handle_output(node, &lines, settled, out);
     }
 
@@ -197,6 +198,9 @@ impl<W: Workload> External<'_, W> {
             return;
         }
         match result {
+            Ok(Idle::Never(NotIdleReason::Running)) if self.may_still_start(node) => {
+                self.members[node as usize].needs_settling = true;
+            }
             Ok(Idle::Never(why)) => self.fail_never_idle(node, why),
             Ok(Idle::Reached) => self.take_unfinished_line(node, !self.time.is_real(), out),
             Ok(Idle::Paused) => {}
@@ -224,6 +228,14 @@ impl<W: Workload> External<'_, W> {
         let rolled_back = self.kill(node, self.members[node as usize].death);
         self.crashed.push((node, rolled_back));
         true
+    }
+
+    /// Whether a node has not responded to `init`, and has real time left for its start.
+    fn may_still_start(&self, node: u32) -> bool {
+        let member = &self.members[node as usize];
+        let timeout = self.program.startup_timeout;
+        let has_time = |process: &Process| process.age() < timeout + process.extension(timeout);
+        !member.initialised && member.process.as_ref().is_some_and(has_time)
     }
 
     /// How long a node may be busy at a time. A shim starts its server while it handles `init`.
@@ -390,6 +402,9 @@ impl<W: Workload> External<'_, W> {
                 continue;
             };
             let result = process.collect(&mut lines).map(|()| Idle::Reached);
+            if !lines.is_empty() {
+                self.activity.on_own_output(node, self.time.now());
+            }
             self.handle_output(node, &lines, result, &mut out);
             all.extend(out.drain(..).map(|output| (node, output)));
             lines.clear();
@@ -426,13 +441,16 @@ impl<W: Workload> External<'_, W> {
         } else {
             process.wait(timeout, &mut lines)
         };
-        self.route_output(node, &lines, result.is_err(), out);
-        if matches!(
-            result,
-            Ok(WaitOutcome::Wrote | WaitOutcome::Silent | WaitOutcome::ForEver)
-        ) {
-            self.take_unfinished_line(node, !self.time.is_real(), out);
+        if !lines.is_empty() {
+            self.activity.on_own_output(node, self.time.now());
         }
+        self.route_output(node, &lines, result.is_err(), out);
+        let is_idle = match result {
+            Ok(WaitOutcome::ForEver) => true,
+            Ok(WaitOutcome::Wrote | WaitOutcome::Silent) => !self.time.is_real(),
+            Ok(WaitOutcome::Busy) | Err(_) => false,
+        };
+        self.take_unfinished_line(node, is_idle, out);
         result.unwrap_or_else(|error| {
             self.fail_process(&error);
             WaitOutcome::ForEver

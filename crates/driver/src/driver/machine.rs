@@ -1,15 +1,18 @@
 //! Applies the [`Machine`] of a plan to the processes of its nodes.
 
+use std::sync::OnceLock;
+
+use sibcheck_base::temporary::Temporary;
 use sibcheck_campaign::Blame;
-use sibcheck_process::{Leaks, SpawnOptions, Tracing, WorkTimes};
+use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, Tracing, WorkTimes};
 use sibcheck_simulator::{
     nodes::Output,
     plans::{Date, Machine, Plan},
-    simulation::{FaultName, Nanos},
-    workloads::Workload,
+    simulation::{FaultName, Nanos, NodeClock},
+    workloads::Dialect,
 };
 
-use super::{External, FailureKind, NodeFailure, Packet};
+use super::{External, FailureKind, NodeFailure, Packet, Program};
 
 /// The longest busy period of a node, and how many fit into a client's timeout and into the time to settle.
 const MAX_BUSY_PERIOD: Nanos = Nanos::from_millis(50);
@@ -21,7 +24,7 @@ const SYNC_PERCENTS: [u64; 4] = [0, 15, 50, 100];
 const WRITE_PERCENTS: [u64; 4] = [0, 2, 15, 60];
 const SEND_PERCENTS: [u64; 4] = [0, 1, 3, 10];
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Makes the nodes of a plan start on this machine. In a probe, no call takes time and no write is torn.
     pub(crate) fn use_machine(&mut self, machine: &Machine, plan: &Plan, is_probe: bool) {
         self.spawn_options = spawn_options(machine);
@@ -91,7 +94,7 @@ impl<W: Workload> External<'_, W> {
 }
 
 /// The options for a node whose work takes no time.
-pub(super) fn spawn_options(machine: &Machine) -> SpawnOptions {
+fn spawn_options(machine: &Machine) -> SpawnOptions {
     SpawnOptions {
         variables: machine.env.as_ref().map(|env| env.as_map().clone()),
         ..SpawnOptions::default()
@@ -112,15 +115,33 @@ fn work_times(machine: &Machine, plan: &Plan) -> WorkTimes {
     times
 }
 
-/// The time and randomness of a node in a probe.
-pub(super) fn probe_tracing(machine: &Machine, node: u32) -> Tracing {
-    Tracing {
-        seed: 0,
-        stream: node.into(),
-        clock: machine.clock(node),
-        file_operations: false,
-        storage: false,
-    }
+/// Why this machine cannot run programs in virtual time, if it cannot. That is tried once, on a shell.
+pub fn why_no_virtual_time() -> Option<&'static str> {
+    static REASON: OnceLock<Option<String>> = OnceLock::new();
+    let reason = REASON.get_or_init(|| {
+        let folder = Temporary::new("tracer").ok()?;
+        let path = folder.path();
+        let shell = Program::new(vec!["/bin/sh".to_owned()], Dialect::Vc, path.to_owned());
+        let mut launch = shell
+            .launch("n1", path.join("n1"), path.join("stderr"))
+            .ok()?;
+        launch.tracing = Some(Tracing {
+            seed: 0,
+            stream: 0,
+            clock: NodeClock::default(),
+            file_operations: false,
+            storage: false,
+        });
+        match Process::spawn(&launch, &SpawnOptions::default()) {
+            Err(ExternalError::System {
+                action: Process::TRACE,
+                source,
+                ..
+            }) => Some(source.to_string()),
+            _ => None,
+        }
+    });
+    reason.as_deref()
 }
 
 /// What interpreters print if they cannot load a program.
@@ -133,7 +154,7 @@ const LOAD_ERRORS: [&str; 5] = [
 ];
 
 /// Names the date in the failure of a node that did not start in virtual time, unless its code has not even run.
-pub(super) fn with_date(failure: NodeFailure, date: Date) -> NodeFailure {
+fn with_date(failure: NodeFailure, date: Date) -> NodeFailure {
     let is_of_start = matches!(
         failure.kind(),
         FailureKind::Death | FailureKind::Silence | FailureKind::Mute

@@ -1,5 +1,8 @@
 //! Nodes that are external programs.
 //!
+//! [`External`] is the one place where such a node is started, fed and read, in runs and in [probes](Prober). It knows messages, but
+//! no workload: a run adds a `ProgramTranslator`.
+//!
 //! The harness is the network, so it also controls time: it gives a program a message and lets it run until it is idle;
 //! the program's output becomes new messages at the same virtual time. Only in real time do programs run freely.
 //!
@@ -16,6 +19,7 @@
 //! The last two are `--network namespaces`. The simulator's `plans/servers.rs` draws their plans in real time, and
 //! `plans/virtual_servers.rs` fits the ordinary plans to them in virtual time.
 
+mod activity;
 mod advance;
 mod bursts;
 mod clients;
@@ -53,7 +57,7 @@ mod status;
 mod storm;
 mod strictness;
 mod time_mode;
-mod timers;
+mod translator;
 mod transport;
 mod virtual_time;
 mod waiting;
@@ -64,19 +68,19 @@ pub use conversation::converse;
 pub use deviations::{Deviation, ProtocolObservations, Treatment};
 pub(crate) use file_operations::FileOperations;
 pub use final_files::FILES_EXTENSION;
+pub use machine::why_no_virtual_time;
 pub use names::{BadNames, NodeNames};
 pub use probe_deaths::ProbeDeaths;
 pub use probes::{
-    DetectionError, Followers, Inconclusive, Prober, Problem, Support, Survey, Uncheckable,
-    UnknownRequest, UnsupportedKind, Vocabulary,
+    DetectionError, Followers, Inconclusive, PERIODS, Prober, Problem, Support, Survey,
+    Uncheckable, UnknownRequest, UnsupportedKind, Vocabulary,
 };
+pub(crate) use probes::{MAX_IDLE_PERIOD, Observation};
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
 pub(crate) use state_files::FileEvidence;
 pub use status::{ClusterStatus, StartingNode};
-pub use timers::PERIODS;
-pub use timers::why_no_virtual_time;
-pub(crate) use timers::{MAX_IDLE_PERIOD, Observation, observe_in_real_time, observe_isolated};
+pub(crate) use translator::ProgramTranslator;
 pub(crate) use wire::Packet;
 pub use wire::Wire;
 pub use working_files::WorkingFiles;
@@ -84,6 +88,7 @@ pub use working_files::WorkingFiles;
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -96,17 +101,20 @@ use sibcheck_simulator::{
     plans::{Plan, Setup, Time},
     runner::Shortfall,
     simulation::{FaultRules, Nanos},
-    workloads::{Codec, Topology, Workload},
+    with_schema,
+    workloads::{Schema as _, Workload as _},
 };
 
 use crate::services::Services;
 
+use activity::Activity;
 use envelope::MessageIds;
 use expectations::Expectations;
 use internal_faults::InternalFaults;
 use member::{Member, PendingStart};
 use quiescence::Quiescence;
 use recorder::Recorder;
+use routing::Body;
 use status::StatusWriter;
 use storm::StormDetector;
 use time_mode::TimeMode;
@@ -114,11 +122,12 @@ use transport::Transport;
 use virtual_time::VirtualTime;
 
 /// A request that a client has sent.
-struct SentRequest<Q> {
+struct SentRequest {
     client: u32,
     /// Its `msg_id`.
     msg_id: u64,
-    context: Q,
+    /// Its type, for messages.
+    kind: CompactString,
     /// The node that received it, once it was delivered.
     node: Option<u32>,
     answered: bool,
@@ -128,11 +137,15 @@ struct SentRequest<Q> {
     is_retry: bool,
 }
 
-/// The nodes of one run.
-pub struct External<'p, W: Workload> {
-    program: &'p Program,
-    tolerated: &'p ProtocolObservations,
-    schema: &'p W::Schema,
+/// The nodes of one run or probe.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub struct External {
+    program: Program,
+    tolerated: Arc<ProtocolObservations>,
+    /// The request that each node gets after its `init`, such as `topology`.
+    greeting: Option<Body>,
+    /// The field of a response that may be null, since it holds a value.
+    value_field: CompactString,
     names: Vec<Actor>,
     /// The nodes, in the order of their names.
     members: Vec<Member>,
@@ -140,12 +153,11 @@ pub struct External<'p, W: Workload> {
     transport: Transport,
     /// The number of nodes until they are started, then 0.
     unstarted: u32,
-    codec: W::Codec<'p>,
     folder: PathBuf,
     /// The requests by id.
-    requests: BTreeMap<u32, SentRequest<<W::Codec<'p> as Codec<'p, W>>::RequestContext>>,
-    /// The requests of each client by their `msg_id`, which counts from 1 for each client as in Maelstrom.
-    by_msg_id: BTreeMap<u32, Vec<u32>>,
+    requests: BTreeMap<u32, SentRequest>,
+    /// The requests by their client and `msg_id`.
+    by_msg_id: BTreeMap<(u32, u64), u32>,
     /// The client and `msg_id` of each request whose response has reached the client.
     completed: BTreeSet<(u32, u64)>,
     /// The clients by name.
@@ -153,6 +165,9 @@ pub struct External<'p, W: Workload> {
     /// The in-flight requests of each client.
     in_flight: BTreeMap<u32, Vec<u32>>,
     failure: Option<NodeFailure>,
+    /// Why the program's clock cannot be simulated, if that is the failure.
+    why_untraceable: Option<String>,
+    activity: Activity,
     /// What this machine has failed to do during the run.
     pub(crate) shortfalls: BTreeSet<Shortfall>,
     expectations: Expectations,
@@ -186,8 +201,6 @@ pub struct External<'p, W: Workload> {
     batched: bool,
     /// How the nodes are set up for this plan.
     pub(crate) setup: Setup,
-    /// Which nodes are neighbours.
-    topology: Topology,
     /// The services that nodes may call.
     services: Services,
     /// The number of the operator's requests.
@@ -211,24 +224,26 @@ const INITIATOR: &str = "c0";
 const STDOUT_IS_FOR_MESSAGES: &str =
     "write nothing but messages to stdout, one JSON object per line; logs belong on stderr";
 
-impl<'p, W: Workload> External<'p, W> {
-    /// Creates the nodes of a plan's run for the dialect's schema, without starting them. Their folders are below
-    /// `folder`.
+impl External {
+    /// Creates the nodes of a plan's run, without starting them. Their folders are below `folder`.
     pub fn new(
-        program: &'p Program,
-        schema: &'p W::Schema,
-        tolerated: &'p ProtocolObservations,
-        plan: &'p Plan,
+        program: Program,
+        tolerated: Arc<ProtocolObservations>,
+        plan: &Plan,
         folder: PathBuf,
     ) -> Self {
         let nodes = plan.nodes;
         let is_old = plan.has_upgrades();
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
+        let (greeting, needs_consensus) = with_schema!(program.dialect.schema(), W, schema => {
+            (schema.greeting(&names, plan.topology), W::AGREES_FIRST)
+        });
         Self {
+            ids: MessageIds::new(&program.dialect, false),
             program,
             tolerated,
-            schema,
-            codec: W::Codec::new(schema, &names, plan.clients.len(), &plan.values),
+            greeting,
+            value_field: "value".into(),
             names,
             transport: Transport::Pipes,
             members: (0..nodes)
@@ -245,19 +260,23 @@ impl<'p, W: Workload> External<'p, W> {
             clients: BTreeMap::new(),
             in_flight: BTreeMap::new(),
             failure: None,
+            why_untraceable: None,
+            activity: Activity::new(nodes),
             shortfalls: BTreeSet::new(),
-            expectations: Expectations::of(plan, W::AGREES_FIRST),
+            expectations: Expectations::of(plan, needs_consensus),
             rounds: 0,
             quiescence: Quiescence::default(),
             storm: StormDetector::new(nodes),
-            ids: MessageIds::new(&program.dialect, false),
             usage: Usage::default(),
             time_limit: None,
             quiet_period: None,
             began: now(),
             timed_out: false,
             time: TimeMode::of(plan),
-            status: StatusWriter::new(Some(plan.operations()), plan.time == Time::Virtual),
+            status: StatusWriter::new(
+                Some(plan.operations()).filter(|count| *count > 0),
+                plan.time == Time::Virtual,
+            ),
             recorder: Recorder::default(),
             spawn_options: SpawnOptions::default(),
             fault_rules: FaultRules::default(),
@@ -267,7 +286,6 @@ impl<'p, W: Workload> External<'p, W> {
             crashed: Vec::new(),
             batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
             setup: Setup::default(),
-            topology: plan.topology,
             services: Services::new(plan.network.seed),
             operator_requests: 0,
             internal: InternalFaults::default(),
@@ -280,11 +298,6 @@ impl<'p, W: Workload> External<'p, W> {
     /// The first failure of a node, if any.
     pub fn failure(&self) -> Option<&NodeFailure> {
         self.failure.as_ref()
-    }
-
-    /// True when a node has sent a clock or a context that cannot be interpreted.
-    pub fn has_seen_opaque_clock(&self) -> bool {
-        self.codec.has_seen_opaque_clock()
     }
 
     /// The parts of the nodes' behaviour that could not be bound to virtual time.
@@ -320,6 +333,9 @@ impl<'p, W: Workload> External<'p, W> {
     }
 
     fn fail_process(&mut self, error: &ExternalError) {
+        if self.failure.is_none() {
+            self.why_untraceable = failures::why_untraceable(error);
+        }
         let mut failure = failures::of_process(error);
         if let ExternalError::Closed { name, .. } = error
             && let Some(process) =

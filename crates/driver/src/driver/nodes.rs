@@ -1,4 +1,4 @@
-//! The interfaces through which the runner drives the processes of a program.
+//! The interfaces through which a cluster drives the processes of a program.
 
 use serde_json::Value as Json;
 use sibcheck_base::{random::stable_hash, time::nanos};
@@ -12,17 +12,17 @@ use sibcheck_simulator::{
     },
     runner::Shortfall,
     simulation::{Address, Death, Nanos, Packets, Transition},
-    workloads::{ClientRequest, Codec as _, Schema as _, Workload},
+    with_schema,
+    workloads::Schema as _,
 };
 
 use super::{External, Packet, Wire, failures, transport::Transport, virtual_time::VirtualTime};
 
-impl<W: Workload> Nodes<W> for External<'_, W> {
+impl Nodes for External {
     type Message = Packet;
 
-    fn capabilities(&self) -> Capabilities<W::Behaviour> {
+    fn capabilities(&self) -> Capabilities {
         Capabilities {
-            client_behaviour: self.codec.behaviour(),
             fault_rules: self.fault_rules,
             network: match self.transport {
                 Transport::Pipes => PeerNetwork::Simulated,
@@ -63,11 +63,6 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn request(&mut self, request: ClientRequest<W>) -> Packet {
-        self.stop_if_too_slow();
-        self.encode_request(&request)
-    }
-
     fn request_id(&self, message: &Packet) -> Option<u32> {
         match &message.wire {
             Wire::Request { request, .. } => Some(*request),
@@ -82,17 +77,17 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         serde_json::from_str(line).is_ok_and(|message: Json| message["body"]["type"] == kind)
     }
 
-    fn reply(&mut self, client: u32, message: Packet) -> Option<(u32, W::Reply)> {
-        self.decode_response(client, message)
-    }
-
     fn deliver(
         &mut self,
         node: u32,
-        _from: Address,
+        from: Address,
         message: Packet,
         out: &mut Vec<Output<Packet>>,
     ) {
+        // What a node sends to itself comes from one of its own timers or handlers.
+        if from != Address::Node(node) || message.hop.is_none() {
+            self.activity.on_input(node, self.time.now());
+        }
         self.deliver_packet(node, message, out);
     }
 
@@ -122,8 +117,11 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
                 }
             }
             NodeFault::ChangeMembers(change) => {
-                if let Some(membership) = self.schema.members() {
-                    self.send_as_operator(node, membership.body(change), out);
+                let body = with_schema!(self.program.dialect.schema(), W, schema => {
+                    schema.members().map(|members| members.body(change))
+                });
+                if let Some(body) = body {
+                    self.send_as_operator(node, body, out);
                 }
             }
             // No dialect has a request for it.
@@ -163,7 +161,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 }
 
-impl<W: Workload> Processes<Packet> for External<'_, W> {
+impl Processes<Packet> for External {
     fn begin(&mut self) {
         self.recorder.begin(Nanos(nanos(self.time.now())));
         self.time.begin();
@@ -267,7 +265,7 @@ impl<W: Workload> Processes<Packet> for External<'_, W> {
     }
 }
 
-impl<W: Workload> TraceFormat<Packet> for External<'_, W> {
+impl TraceFormat<Packet> for External {
     fn message_text(&self, message: &Packet) -> String {
         message.to_json(&self.names)
     }

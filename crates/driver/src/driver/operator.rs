@@ -4,7 +4,6 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_simulator::{
     nodes::{Nodes as _, Output},
     simulation::Address,
-    workloads::Workload,
 };
 
 use super::{External, Packet, Wire};
@@ -12,7 +11,7 @@ use super::{External, Packet, Wire};
 /// The sender of these requests.
 pub(super) const OPERATOR: &str = "operator";
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Sends a node a request with this body, and the next `msg_id`.
     pub(super) fn send_as_operator(
         &mut self,

@@ -4,8 +4,7 @@ use std::{collections::BTreeSet, sync::atomic::Ordering};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_base::{outside::Outside, sorting::Gather as _};
-use sibcheck_checkers::history::Operation;
-use sibcheck_simulator::workloads::{Codec as _, Workload};
+use sibcheck_checkers::{Object, history::Operation};
 
 use super::{Deviation, External, FailureKind, confinement, deviations, member::Member};
 
@@ -16,7 +15,7 @@ const EXPECTATION: &str = "it should answer every request";
 /// a retry loop. Its run would take minutes.
 const LIVELOCK: (u32, u32) = (2, 1_000);
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Records the failure of a node whose response to a request cannot be decoded, and `why`.
     pub(super) fn fail_response(
         &mut self,
@@ -25,7 +24,7 @@ impl<W: Workload> External<'_, W> {
         body: &Map<String, Json>,
         why: &str,
     ) {
-        let kind_of = |request: &u32| self.codec.kind(&self.requests[request].context);
+        let kind_of = |request: &u32| self.requests[request].kind.as_str();
         let kind = kind_of(&request);
         let response_kind = body.get("type").and_then(Json::as_str);
         let response_kind = response_kind.and_then(|name| name.strip_suffix("_ok"));
@@ -94,7 +93,7 @@ impl<W: Workload> External<'_, W> {
         {
             // Competing proposers may starve each other. The final reads come one at a time, and show whether the nodes
             // can respond.
-            if W::AGREES_FIRST && !self.sent.is_empty() {
+            if self.expectations.needs_consensus && !self.sent.is_empty() {
                 return self.storm.stop_clients();
             }
             let what = format!("none of its first {unanswered} requests was answered");
@@ -122,13 +121,13 @@ impl<W: Workload> External<'_, W> {
         let delivered = || self.requests.values().filter(|sent| sent.node.is_some());
         let supported: BTreeSet<&str> = delivered()
             .filter(|sent| sent.answered)
-            .map(|sent| self.codec.kind(&sent.context))
+            .map(|sent| sent.kind.as_str())
             .gather();
-        let sent = delivered()
-            .find(|sent| !sent.answered && supported.contains(self.codec.kind(&sent.context)))?;
+        let sent =
+            delivered().find(|sent| !sent.answered && supported.contains(sent.kind.as_str()))?;
         Some(format!(
             "the request {} (msg_id {} of {})",
-            self.codec.kind(&sent.context),
+            sent.kind.as_str(),
             sent.msg_id,
             self.client_name(sent.client)
         ))
@@ -139,7 +138,7 @@ impl<W: Workload> External<'_, W> {
     ///
     /// Nodes that need consensus to respond and have no timers are exempt if there were faults: nothing makes them
     /// retransmit a lost message, and their earlier responses can be checked without final reads.
-    pub fn check_final_reads(&mut self, operations: &[Operation<W::Object>], first: usize) {
+    pub fn check_final_reads<A: Object>(&mut self, operations: &[Operation<A>], first: usize) {
         for node in 0..u32::try_from(self.names.len()).unwrap_or(u32::MAX) {
             let mut final_reads = (0..)
                 .zip(operations)
@@ -151,7 +150,7 @@ impl<W: Workload> External<'_, W> {
                 && final_reads.all(|sent| !sent.answered && sent.node.is_some())
                 && self.failure.is_none()
             {
-                if W::AGREES_FIRST
+                if self.expectations.needs_consensus
                     && self.expectations.max_unanswered.is_none()
                     && self.time.is_lockstep()
                 {

@@ -7,11 +7,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::Outside;
 use sibcheck_process::StdoutLine;
 use sibcheck_simulator::{
-    nodes::Output,
-    protocol::ErrorCode,
-    runner::Shortfall,
-    simulation::Address,
-    workloads::{Schema as _, Workload},
+    nodes::Output, protocol::ErrorCode, runner::Shortfall, simulation::Address,
 };
 
 use super::{confinement, failures};
@@ -26,12 +22,12 @@ use super::{
 };
 
 /// The maximum number of message types that are counted. Usually there are a few.
-const MAX_TYPES: usize = 100;
+pub(super) const MAX_TYPES: usize = 100;
 
 /// The body of a message.
 pub(super) type Body = Map<String, Json>;
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Routes a node's output. If the node is dead (`ended`), an incomplete last line is ignored, since the death is
     /// the more informative failure.
     pub(super) fn route_output(
@@ -203,6 +199,7 @@ impl<W: Workload> External<'_, W> {
         self.check_envelope(node, &object, peer.is_some(), frame);
         if let Some(peer) = peer {
             self.count_sent(&object);
+            self.activity.has_sent |= peer != node as usize;
             if !self.members[node as usize].initialised {
                 self.record_deviation(node, Deviation::EarlyTalk, frame);
             }
@@ -228,7 +225,7 @@ impl<W: Workload> External<'_, W> {
             // This may also be the response to the greeting.
             let greeted = self.members[node as usize].initialised
                 && body.get("type") != Some(&"init_ok".into())
-                && self.schema.greeting(&self.names, self.topology).is_some();
+                && self.greeting.is_some();
             if !greeted {
                 self.handle_init_response(node, &body, frame);
             } else if !self.expectations.as_maelstrom || self.check_response(node, &body, frame) {
@@ -248,6 +245,7 @@ impl<W: Workload> External<'_, W> {
         } else if let Some(service) = Services::named(&to) {
             self.route_to_service(node, service, body, out);
         } else {
+            self.activity.on_stray_message(&to, &body);
             self.record_deviation(node, Deviation::NoReceiver, frame);
         }
     }
@@ -278,7 +276,12 @@ impl<W: Workload> External<'_, W> {
         if let Some(client) = client {
             self.record_deviation(node, Deviation::NoEnvelope, frame);
             self.route_response(node, client, body, frame, out);
-        } else if addressed_to_null {
+            return;
+        }
+        if !body.contains_key("in_reply_to") {
+            self.activity.on_stray_message("", &body);
+        }
+        if addressed_to_null {
             self.record_deviation(node, Deviation::NoReceiver, frame);
         } else {
             self.fail_misaddressed(node, frame);
@@ -372,8 +375,7 @@ impl<W: Workload> External<'_, W> {
 
     /// The request of a client that has this `msg_id`.
     fn request_of(&self, client: u32, msg_id: u64) -> Option<u32> {
-        let position = usize::try_from(msg_id.checked_sub(1)?).ok()?;
-        self.by_msg_id.get(&client)?.get(position).copied()
+        self.by_msg_id.get(&(client, msg_id)).copied()
     }
 
     /// The in-flight requests of any client that `in_reply_to` can refer to. O(requests).

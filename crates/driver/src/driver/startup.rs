@@ -11,10 +11,9 @@ use sibcheck_process::{ExternalError, WaitOutcome, await_startup};
 use sibcheck_simulator::{
     nodes::{Nodes as _, Output},
     simulation::{Address, Nanos},
-    workloads::{Schema as _, Workload},
 };
 
-use super::{External, INITIATOR, Member, Packet, PendingStart, Program, transport::init_body};
+use super::{External, INITIATOR, Member, Packet, PendingStart, transport::init_body};
 
 /// The real time between two checks of a starting node.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -23,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const MIN_VIRTUAL_INIT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The timeout for the response to the greeting, in virtual time. A node that never responds is still checked.
-pub(super) const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
+const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// After this much virtual time without a response to `init`, a restarted node is taken to wait for its peers.
 const SOLITARY_START: Duration = Duration::from_millis(100);
@@ -31,12 +30,7 @@ const SOLITARY_START: Duration = Duration::from_millis(100);
 /// The maximum number of rounds of direct delivery. A program may repeat a message forever.
 const MAX_RELAYS: u32 = 10_000;
 
-/// How long a node that is not a server may take to respond to `init`, on its virtual clock.
-pub(super) fn virtual_init_timeout(program: &Program) -> Duration {
-    program.startup_timeout.max(MIN_VIRTUAL_INIT_TIMEOUT)
-}
-
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Starts these nodes and waits until they are ready. It does not wait for a restart in real time or of a server, which may
     /// need the other nodes.
     pub(super) fn launch(
@@ -114,7 +108,7 @@ impl<W: Workload> External<'_, W> {
     /// How long a node may take to respond to `init`, on the run's clock.
     fn init_timeout(&self) -> Duration {
         if self.time.simulated().is_some() && !self.transport.is_relayed() {
-            virtual_init_timeout(self.program)
+            self.program.startup_timeout.max(MIN_VIRTUAL_INIT_TIMEOUT)
         } else {
             self.program.startup_timeout
         }
@@ -166,8 +160,7 @@ impl<W: Workload> External<'_, W> {
 
     /// Sends a node the workload's greeting, if it has one.
     fn send_greeting(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
-        let greeting = self.schema.greeting(&self.names, self.topology);
-        if let Some(mut body) = greeting.filter(|_| self.failure.is_none()) {
+        if let Some(mut body) = self.greeting.clone().filter(|_| self.failure.is_none()) {
             body.insert("msg_id".into(), 2.into());
             let name = &self.names[node as usize];
             let line =
@@ -200,7 +193,10 @@ impl<W: Workload> External<'_, W> {
         let mut relays = 0;
         loop {
             for node in nodes.clone() {
-                self.with_outbox(node, |this, out| this.end_burst(node, out));
+                // A node that is slow to start asks for more time.
+                while self.members[node as usize].needs_settling {
+                    self.with_outbox(node, |this, out| this.end_burst(node, out));
+                }
             }
             let mut pending = nodes.clone().filter(|node| {
                 let member = &self.members[*node as usize];

@@ -15,7 +15,6 @@ use sibcheck_process::{
     FileUse,
     node_folder::{self, Listing},
 };
-use sibcheck_simulator::workloads::Workload;
 
 use super::External;
 
@@ -99,7 +98,7 @@ fn list(folder: &Path) -> Listing {
     node_folder::list(folder).unwrap_or_default()
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Watches the files of all nodes, which have not started yet.
     pub(crate) fn watch_files(&mut self) {
         let files = self.names.iter().map(|name| StateFiles {

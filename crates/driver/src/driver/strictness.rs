@@ -6,7 +6,7 @@
 use serde_json::Value as Json;
 use sibcheck_simulator::{
     protocol::ErrorCode,
-    workloads::{AnySchema, Codec as _, Dialect, Workload},
+    workloads::{AnySchema, Dialect},
 };
 
 use super::{
@@ -32,7 +32,7 @@ fn result_field<'a>(kind: &str, of_read: &'a str) -> Option<&'a str> {
     })
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Records the deviations in the envelope of a message.
     ///
     /// Its sender must be the node itself. A node may also forward the request of a client to a peer, and respond to such a
@@ -76,14 +76,13 @@ impl<W: Workload> External<'_, W> {
     /// Records the deviations in the fields of a response. Returns whether it is delivered.
     pub(super) fn check_response(&mut self, node: u32, body: &Body, frame: &Frame) -> bool {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
-        let value_field = self.codec.value_field().unwrap_or("value").to_owned();
         let siblings = match self.program.dialect.schema() {
             AnySchema::Siblings(schema) => Some(schema),
             _ => None,
         };
         let is_null_list = |body: &Body| {
             let may_be_null = [
-                value_field.as_str(),
+                self.value_field.as_str(),
                 "value",
                 "text",
                 "msg_id",
@@ -138,7 +137,7 @@ impl<W: Workload> External<'_, W> {
     /// are of the kind that Maelstrom uses.
     fn has_extra_field(&self, kind: &str, body: &Body) -> bool {
         let dialect = &self.program.dialect;
-        let of_read = self.codec.value_field().unwrap_or("value");
+        let of_read = self.value_field.as_str();
         let is_known = |name: &String| {
             ["type", "msg_id", "in_reply_to"].contains(&name.as_str())
                 || result_field(kind, of_read) == Some(name.as_str())

@@ -34,8 +34,8 @@ pub(super) struct VirtualTime {
     pub(super) crash_points: Vec<u32>,
     /// The nodes that lose power. Each of their syncs costs a copy of the file.
     pub(super) power_losses: Vec<u32>,
-    /// The number of starts of each node.
-    incarnations: Vec<u64>,
+    /// The random stream for the next start of each node.
+    pub(super) streams: Vec<u64>,
     /// The clock of each node's machine.
     pub(super) clocks: Vec<NodeClock>,
     leaks: Leaks,
@@ -46,7 +46,7 @@ pub(super) struct VirtualTime {
 impl VirtualTime {
     /// The virtual time of a plan's run, at its start.
     pub(super) fn new(plan: &Plan) -> Self {
-        let nodes = plan.nodes as usize;
+        let first_stream = |node: u32| FIRST_STREAM + (u64::from(node) << 32) + 1;
         let crash_point = |fault: &Fault| match fault.what {
             FaultKind::CrashAtFileOperation { node, .. }
             | FaultKind::PowerLoss {
@@ -70,7 +70,7 @@ impl VirtualTime {
             seed: plan.network.seed,
             crash_points: plan.faults.iter().filter_map(crash_point).collect(),
             power_losses: plan.faults.iter().filter_map(power_loss).collect(),
-            incarnations: vec![0; nodes],
+            streams: (0..plan.nodes).map(first_stream).collect(),
             clocks: (0..plan.nodes).map(NodeClock::of_node).collect(),
             leaks: Leaks::default(),
             rounds: 0,
@@ -87,11 +87,11 @@ impl VirtualTime {
 
     /// The sources of time and randomness for a node's next start.
     pub(super) fn tracing(&mut self, node: u32) -> Tracing {
-        let incarnation = &mut self.incarnations[node as usize];
-        *incarnation += 1;
+        let stream = self.streams[node as usize];
+        self.streams[node as usize] += 1;
         Tracing {
             seed: self.seed,
-            stream: FIRST_STREAM + (u64::from(node) << 32) + *incarnation,
+            stream,
             clock: self.clocks[node as usize],
             file_operations: self.crash_points.contains(&node),
             storage: self.power_losses.contains(&node),

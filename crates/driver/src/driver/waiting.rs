@@ -8,7 +8,6 @@ use sibcheck_process::{Process, await_any, now};
 use sibcheck_simulator::{
     nodes::{Grace, Output},
     simulation::Nanos,
-    workloads::Workload,
 };
 
 use super::{External, Packet, Transport, member, quiescence::Quiescence};
@@ -23,7 +22,7 @@ const ROUND: Duration = Duration::from_millis(200);
 /// After this many consecutive unanswered requests, a node's response timeout drops to a tenth.
 const MAX_UNANSWERED: u32 = 10;
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// In lockstep, waits in real time for a node that has not responded, and returns its output. Once such a wait has
     /// failed and none has helped, the timeout is very short.
     pub(super) fn wait_for_response(&mut self, request: u32) -> Vec<(u32, Output<Packet>)> {

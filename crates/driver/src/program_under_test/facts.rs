@@ -1,6 +1,9 @@
 //! The facts that runs have revealed about a program.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use sibcheck_base::sorting::Gather as _;
 use sibcheck_campaign::add_counts;
@@ -9,7 +12,6 @@ use sibcheck_simulator::{
     nodes::Processes as _,
     plans::{Plan, Time},
     runner::{Behaviours, Run},
-    workloads::Workload,
 };
 
 use super::{START_COST, crash_sites::CrashSites};
@@ -22,7 +24,7 @@ const EVENTS_PER_OPERATION: u64 = 3;
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ProgramFacts {
-    pub(super) tolerated: ProtocolObservations,
+    pub(super) tolerated: Arc<ProtocolObservations>,
     /// The number of messages that were delivered to nodes.
     pub(super) delivered: u64,
     /// The number of timers that fired in virtual time.
@@ -63,7 +65,7 @@ impl ProgramFacts {
     /// The part that the next runs may rely on.
     pub(super) fn carry_over(&self) -> Self {
         Self {
-            tolerated: self.tolerated.without_counts(),
+            tolerated: self.tolerated.without_counts().into(),
             real_time_because: self.real_time_because.clone(),
             is_probe: self.is_probe,
             watches_files: self.watches_files,
@@ -72,7 +74,7 @@ impl ProgramFacts {
     }
 
     /// What the nodes of a finished run have counted.
-    pub(super) fn of_nodes<W: Workload>(nodes: &External<'_, W>, plan: &Plan, run: &Run) -> Self {
+    pub(super) fn of_nodes(nodes: &External, plan: &Plan, run: &Run) -> Self {
         Self {
             cost: if plan.time == Time::Virtual {
                 nodes.starts * START_COST + run.traffic.sent + nodes.usage.timers
@@ -86,7 +88,6 @@ impl ProgramFacts {
             delivered: nodes.delivered,
             timers_fired: nodes.usage.timers,
             sent: nodes.sent.clone(),
-            has_opaque_clock: nodes.has_seen_opaque_clock(),
             uses_services: nodes.used_services(),
             file_evidence: nodes.take_file_evidence(),
             first_error: nodes.first_error.clone(),

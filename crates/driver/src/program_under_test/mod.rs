@@ -172,7 +172,10 @@ impl ProgramUnderTest {
 
     /// Shares with other subjects of its program whether the nodes ignore the end of their input.
     pub fn share_ignores_eof(&mut self, ignores_eof: &Arc<AtomicBool>) {
-        lock(&self.stats).tolerated.ignores_eof = Arc::clone(ignores_eof);
+        let mut stats = lock(&self.stats);
+        let mut tolerated = stats.tolerated.without_counts();
+        tolerated.ignores_eof = Arc::clone(ignores_eof);
+        stats.tolerated = tolerated.into();
     }
 
     /// Runs a plan with new processes and checks the history. If a node fails, the history ends there.

@@ -4,7 +4,7 @@ use std::{
     any::Any,
     io,
     path::{Path, PathBuf},
-    sync::atomic::Ordering,
+    sync::{Arc, atomic::Ordering},
     thread,
     time::Duration,
 };
@@ -29,7 +29,9 @@ use sibcheck_simulator::{
 };
 
 use super::{ProgramFacts, ProgramUnderTest, quiet_reads};
-use crate::driver::{External, FailureKind, NodeFailure, Packet, ProtocolObservations};
+use crate::driver::{
+    External, FailureKind, NodeFailure, Packet, ProgramTranslator, ProtocolObservations,
+};
 
 /// How much later than a node this process may get the signal that ends their job.
 const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(100);
@@ -53,6 +55,8 @@ struct DrivenRun<W: Workload> {
     recording: Recording<Packet>,
     /// Whether a node had more than one thread.
     had_threads: bool,
+    /// Whether a node sent a clock or a context that cannot be interpreted.
+    had_opaque_clock: bool,
 }
 
 impl ProgramUnderTest {
@@ -95,18 +99,17 @@ impl ProgramUnderTest {
     }
 
     /// Creates the folder and the network of a run's nodes.
-    fn create_nodes<'p, W: Workload>(
-        &'p self,
-        schema: &'p W::Schema,
-        plan: &'p Plan,
+    fn create_nodes(
+        &self,
+        plan: &Plan,
         folder: &Path,
-        tolerated: &'p ProtocolObservations,
-    ) -> Result<External<'p, W>, RunError> {
+        tolerated: Arc<ProtocolObservations>,
+    ) -> Result<External, RunError> {
         // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
         // find old data.
         remove_folder(folder).map_err(|error| io_error("remove", folder, &error))?;
         create_folder(folder).map_err(|error| io_error("create", folder, &error))?;
-        let mut nodes = External::new(&self.program, schema, tolerated, plan, folder.to_owned());
+        let mut nodes = External::new(self.program.clone(), tolerated, plan, folder.to_owned());
         if self.setup.has_namespaces() {
             nodes
                 .use_namespaces(plan, &self.setup.localhost_ports)
@@ -116,13 +119,7 @@ impl ProgramUnderTest {
     }
 
     /// Sets the machine of a run's nodes, how they are scheduled, and for how long.
-    fn set_up<W: Workload>(
-        &self,
-        nodes: &mut External<'_, W>,
-        plan: &Plan,
-        purpose: Purpose,
-        known: &ProgramFacts,
-    ) {
+    fn set_up(&self, nodes: &mut External, plan: &Plan, purpose: Purpose, known: &ProgramFacts) {
         let is_probe = known.is_probe;
         nodes.use_machine(&self.setup.machine(), plan, is_probe);
         if known.watches_files {
@@ -155,9 +152,15 @@ impl ProgramUnderTest {
     }
 
     /// Lets the nodes run a plan, and ends them.
-    fn drive<W: Workload>(&self, plan: &Plan, nodes: &mut External<'_, W>) -> DrivenRun<W> {
+    fn drive<W: Workload>(
+        &self,
+        schema: &W::Schema,
+        plan: &Plan,
+        nodes: &mut External,
+    ) -> DrivenRun<W> {
         let _pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
-        let (mut recorded, recording) = runner::drive_recorded(plan, nodes);
+        let mut translator = ProgramTranslator::<W>::new(schema, plan, nodes);
+        let (mut recorded, recording) = runner::drive_recorded(plan, nodes, &mut translator);
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         add_situations(&mut recorded.run, nodes);
@@ -170,13 +173,14 @@ impl ProgramUnderTest {
             recorded,
             recording,
             had_threads,
+            had_opaque_clock: translator.has_seen_opaque_clock(),
         }
     }
 
     /// The first failure of a node. That of a busy machine is entered in the run instead.
-    fn failure_of<W: Workload>(
+    fn failure_of(
         &self,
-        nodes: &External<'_, W>,
+        nodes: &External,
         run: &mut runner::Run,
         is_probe: bool,
     ) -> Option<NodeFailure> {
@@ -207,15 +211,17 @@ impl ProgramUnderTest {
             folder,
             quiet_period,
         } = request;
-        let mut nodes = self.create_nodes::<W>(schema, plan, &folder, &stats.tolerated)?;
+        let mut nodes = self.create_nodes(plan, &folder, Arc::clone(&stats.tolerated))?;
         nodes.quiet_period = quiet_period;
         self.set_up(&mut nodes, plan, purpose, stats);
         let DrivenRun {
             mut recorded,
             recording,
             had_threads,
-        } = self.drive(plan, &mut nodes);
+            had_opaque_clock,
+        } = self.drive::<W>(schema, plan, &mut nodes);
         stats.has_threads |= had_threads;
+        stats.has_opaque_clock |= had_opaque_clock;
         let (log_counts, log_violation) = nodes.log_results();
         let is_retested = self.log_checks.is_retested_by(&log_counts);
         recorded.run.facts.note(Fact::RetestedPattern, is_retested);
@@ -344,7 +350,7 @@ fn gravest(
 }
 
 /// Adds the situations that limit or extend what a run has shown.
-fn add_situations<W: Workload>(run: &mut runner::Run, nodes: &mut External<'_, W>) {
+fn add_situations(run: &mut runner::Run, nodes: &mut External) {
     run.facts
         .note(Fact::UnseenTimers, nodes.detect_unseen_timers());
     run.facts.note(Fact::Oversized, run.cut_short.is_some());

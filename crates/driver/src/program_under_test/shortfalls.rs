@@ -6,7 +6,6 @@ use sibcheck_simulator::{
     plans::{Plan, Time},
     runner::Shortfall,
     simulation::{FaultKind, Nanos, Outage},
-    workloads::Workload,
 };
 
 use super::ProgramUnderTest;
@@ -14,11 +13,7 @@ use crate::driver::External;
 
 impl ProgramUnderTest {
     /// The shortfalls that follow from the plan of a run, while its nodes still exist.
-    pub(super) fn shortfalls<W: Workload>(
-        &self,
-        plan: &Plan,
-        nodes: &External<'_, W>,
-    ) -> BTreeSet<Shortfall> {
+    pub(super) fn shortfalls(&self, plan: &Plan, nodes: &External) -> BTreeSet<Shortfall> {
         let mut all = BTreeSet::new();
         if plan.has_upgrades() && self.program.old_argv.is_none() {
             all.insert(Shortfall::NoOldProgram);

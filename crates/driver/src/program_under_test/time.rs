@@ -12,9 +12,7 @@ use sibcheck_simulator::{
 };
 
 use super::{ProgramUnderTest, experiments::works_only_in_lockstep};
-use crate::driver::{
-    Followers, Observation, ProbeDeaths, Prober, Program, observe_in_real_time, observe_isolated,
-};
+use crate::driver::{Followers, Observation, ProbeDeaths, Prober, Program};
 
 /// The requested faults need virtual time, which is not available.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -42,16 +40,11 @@ pub fn may_follow_leader(dialect: &Dialect) -> bool {
 }
 
 /// Probes how the nodes of a cluster fail over, if they need consensus to respond.
-fn followers(
-    program: &Program,
-    setup: &Setup,
-    nodes: u32,
-    deaths: &ProbeDeaths,
-) -> Option<Followers> {
+fn followers(prober: &mut Prober, program: &Program, nodes: u32) -> Option<Followers> {
     if nodes < 2 || !may_follow_leader(&program.dialect) {
         return None;
     }
-    let found = Prober::new(program, setup, nodes, deaths).followers()?;
+    let found = prober.followers()?;
     // Stores of transactions may well have no leader.
     let has_failover = found.recovery.is_some() && !found.at_once;
     (has_failover || program.dialect.transactions().is_none()).then_some(found)
@@ -100,15 +93,21 @@ pub fn settle_time(
     }
     // Nodes that may diverge temporarily need no leader.
     let is_leaderless = |found: &Followers| found.at_once && shape.claim != Claim::Linearizable;
+    let mut prober = Prober::for_timers(program, setup, shape.nodes, deaths);
     let followers =
-        followers(program, setup, shape.nodes, deaths).filter(|found| !is_leaderless(found));
+        followers(&mut prober, program, shape.nodes).filter(|found| !is_leaderless(found));
     if let Some(found) = followers.filter(|found| found.period.is_some()) {
         shape.time = Time::Virtual;
         shape.period = shape.period.or(found.period);
         shape.recovery = found.recovery;
         return Ok(None);
     }
-    let isolated = match observe_isolated(program, &setup.machine(), shape.nodes) {
+    if prober.is_restless() {
+        // The timers of a whole cluster have cost too much, which those of one node need not.
+        drop(prober);
+        prober = Prober::for_timers(program, setup, shape.nodes, deaths);
+    }
+    let isolated = match prober.observe_in_virtual_time() {
         Ok(isolated) => isolated,
         Err(why) if needs_virtual => return Err(unavailable(why)),
         Err(why) => {
@@ -116,13 +115,14 @@ pub fn settle_time(
             let has_hidden_timers =
                 program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
             if !is_required
-                && (measure_real_period(program, setup, shape) || has_hidden_timers || !supported())
+                && (measure_real_period(&mut prober, shape) || has_hidden_timers || !supported())
             {
                 shape.time = Time::Real;
             }
             return Ok(Some(why));
         }
     };
+    drop(prober);
     if followers.is_some() {
         // An idle cluster had no timers, so faster ones only retry what the isolated node has sent.
         shape.period = shape
@@ -148,16 +148,15 @@ pub fn settle_time(
 /// Detects the period of a program that will run in real time, if its nodes have to replicate and the shape has none.
 pub fn settle_real_time(program: &Program, setup: &Setup, shape: &mut Shape) {
     if shape.nodes > 1 && program.dialect.has_shared_state() {
-        measure_real_period(program, setup, shape);
+        let mut prober = Prober::for_timers(program, setup, shape.nodes, &ProbeDeaths::default());
+        measure_real_period(&mut prober, shape);
     }
 }
 
 /// Gives a shape that has no period the one that the machine's clock shows. Returns whether the program may have timers.
-fn measure_real_period(program: &Program, setup: &Setup, shape: &mut Shape) -> bool {
+fn measure_real_period(prober: &mut Prober, shape: &mut Shape) -> bool {
     if shape.period.is_none() {
-        let Some(isolated) = observe_in_real_time(program, &setup.machine(), shape.nodes) else {
-            return true;
-        };
+        let isolated = prober.observe_in_real_time();
         shape.period = isolated.period();
         shape.agrees_first |= shape.period.is_some() && !isolated.acknowledged;
     }

@@ -50,6 +50,7 @@ fn rules_for(places: &[&Path]) -> Result<RulesetCreated, RulesetError> {
 }
 
 /// Lets the calling thread, and all that it starts, change only what is below these canonical paths.
+#[allow(dead_code, reason = "some builds have no namespaces")]
 pub(crate) fn restrict_this_thread(places: &[&Path]) -> io::Result<()> {
     let restricted = rules_for(places).and_then(RulesetCreated::restrict_self);
     restricted.map(drop).map_err(io::Error::other)

@@ -303,6 +303,11 @@ impl Process {
         self.idle_timeout = timeout;
     }
 
+    /// The real time since the program was started.
+    pub fn age(&self) -> Duration {
+        self.started.elapsed()
+    }
+
     /// Whether the program spent most of its lifetime waiting for a CPU, because others kept all CPUs busy. False if
     /// unknown.
     pub fn was_held_up(&self) -> bool {

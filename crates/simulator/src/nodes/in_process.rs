@@ -18,7 +18,7 @@ use crate::{
 
 use super::{
     Capabilities, NodeFault, NodeStatistics, Nodes, Output, PeerNetwork, Serves, StateChange,
-    TraceFormat, Usage, state_log::StateLog,
+    TraceFormat, Translator, Usage, state_log::StateLog,
 };
 
 /// A message between clients and in-process nodes.
@@ -231,17 +231,41 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
     }
 }
 
-impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
+/// The translator for nodes in this process, which take the requests of their workload as they are.
+pub struct Direct;
+
+impl<W: Workload, N: Serves<W>> Translator<W, InProcess<W, N>> for Direct {
+    fn client_behaviour(&self, nodes: &InProcess<W, N>) -> W::Behaviour {
+        let count = u32::try_from(nodes.nodes.len()).unwrap_or(u32::MAX);
+        if nodes.clients_retry {
+            N::behaviour_with_retries(count)
+        } else {
+            N::behaviour(count)
+        }
+    }
+
+    fn request(&mut self, _: &mut InProcess<W, N>, request: ClientRequest<W>) -> PacketOf<W, N> {
+        Packet::Request(request)
+    }
+
+    fn reply(
+        &mut self,
+        nodes: &mut InProcess<W, N>,
+        _: u32,
+        message: PacketOf<W, N>,
+    ) -> Option<(u32, W::Reply)> {
+        let Packet::Answer { to, answer } = message else {
+            return None;
+        };
+        Some((to, N::client_reply(&mut nodes.recorder, answer)))
+    }
+}
+
+impl<W: Workload, N: Serves<W>> Nodes for InProcess<W, N> {
     type Message = PacketOf<W, N>;
 
-    fn capabilities(&self) -> Capabilities<W::Behaviour> {
-        let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
+    fn capabilities(&self) -> Capabilities {
         Capabilities {
-            client_behaviour: if self.clients_retry {
-                N::behaviour_with_retries(nodes)
-            } else {
-                N::behaviour(nodes)
-            },
             fault_rules: FaultRules {
                 checks_recovery: self.checks_recovery,
                 ..FaultRules::default()
@@ -275,10 +299,6 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         self.now = now;
     }
 
-    fn request(&mut self, request: ClientRequest<W>) -> Self::Message {
-        Packet::Request(request)
-    }
-
     fn request_id(&self, message: &Self::Message) -> Option<u32> {
         match message {
             Packet::Request(request) => Some(request.id),
@@ -288,13 +308,6 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
 
     fn has_type(&self, message: &Self::Message, kind: &str) -> bool {
         self.message_type(message) == Some(kind)
-    }
-
-    fn reply(&mut self, _: u32, message: Self::Message) -> Option<(u32, W::Reply)> {
-        let Packet::Answer { to, answer } = message else {
-            return None;
-        };
-        Some((to, N::client_reply(&mut self.recorder, answer)))
     }
 
     fn deliver(

@@ -1,7 +1,7 @@
 //! The interface of nodes under test, and its implementation for in-process stores.
 //!
-//! The runner drives all kinds of nodes through [`Nodes`]. It never inspects messages: the implementations encode
-//! requests and decode responses, and messages between nodes are opaque. Nodes that are real processes also
+//! A cluster drives all kinds of nodes through [`Nodes`], which knows no workload. Messages are opaque: a [`Translator`]
+//! encodes the requests of a workload, and decodes the responses. Nodes that are real processes also
 //! implement [`Processes`]. A trace is formatted after the run, through [`TraceFormat`].
 
 mod in_process;
@@ -13,7 +13,7 @@ mod state_log;
 pub mod store_messages;
 mod transaction_store;
 
-pub use in_process::{InProcess, Packet, StoreUnderTest, node_name};
+pub use in_process::{Direct, InProcess, Packet, StoreUnderTest, node_name};
 pub use internal_faults::{FaultEvent, FaultRequest};
 pub use processes::{Grace, NextEvent, Processes, Progress};
 pub use region_node::SimulatedRegionNode;
@@ -27,7 +27,7 @@ use sibcheck_stores::{Change, Load};
 use crate::{
     facts::{Fact, OrderedCounts},
     simulation::{Address, Death, FaultRules, Nanos},
-    workloads::{ClientRequest, Siblings, Workload},
+    workloads::{ClientRequest, Workload},
 };
 
 /// An action that a node requests.
@@ -76,11 +76,9 @@ pub enum PeerNetwork {
     OwnSockets,
 }
 
-/// What is true of the nodes during a whole run. `B` is the client behaviour of a workload.
+/// What is true of the nodes during a whole run.
 #[derive(Clone, Copy, Debug)]
-pub struct Capabilities<B> {
-    /// The client behaviour that the nodes require.
-    pub client_behaviour: B,
+pub struct Capabilities {
     /// How faults apply to the nodes.
     pub fault_rules: FaultRules,
     /// What carries the messages between the nodes.
@@ -93,7 +91,7 @@ pub struct Capabilities<B> {
     pub quiet_period: Option<Nanos>,
 }
 
-impl<B> Capabilities<B> {
+impl Capabilities {
     /// Whether the nodes are servers whose sockets the simulated network carries.
     pub fn has_relayed_sockets(&self) -> bool {
         self.network == PeerNetwork::RelayedSockets
@@ -125,12 +123,12 @@ pub struct Usage {
 }
 
 /// The nodes of one run, addressed by position from 0.
-pub trait Nodes<W: Workload = Siblings> {
+pub trait Nodes {
     /// The type of messages on the network.
     type Message: Clone;
 
     /// Returns what is true of the nodes during the whole run. Called once, before they start.
-    fn capabilities(&self) -> Capabilities<W::Behaviour>;
+    fn capabilities(&self) -> Capabilities;
 
     /// Returns the name of a node.
     fn name(&self, node: u32) -> Actor;
@@ -141,18 +139,11 @@ pub trait Nodes<W: Workload = Siblings> {
     /// Sets the current time of the simulation; called before anything else happens at that time.
     fn set_time(&mut self, now: Nanos);
 
-    /// Encodes a client's request.
-    fn request(&mut self, request: ClientRequest<W>) -> Self::Message;
-
     /// The request id of a message, if it is a client's request.
     fn request_id(&self, message: &Self::Message) -> Option<u32>;
 
     /// Whether a message between nodes has this type.
     fn has_type(&self, message: &Self::Message, kind: &str) -> bool;
-
-    /// Decodes a message that arrived at a client into a request id and the response to that request. Returns `None` if
-    /// the message is not a response.
-    fn reply(&mut self, client: u32, message: Self::Message) -> Option<(u32, W::Reply)>;
 
     /// Delivers a message to a node.
     fn deliver(
@@ -193,6 +184,20 @@ pub trait Nodes<W: Workload = Siblings> {
     fn processes_mut(&mut self) -> Option<&mut dyn Processes<Self::Message>> {
         None
     }
+}
+
+/// Translates between the operations of a workload and the messages of nodes of type `N`.
+pub trait Translator<W: Workload, N: Nodes> {
+    /// The client behaviour that the nodes require.
+    fn client_behaviour(&self, nodes: &N) -> W::Behaviour;
+
+    /// Encodes a client's request.
+    fn request(&mut self, nodes: &mut N, request: ClientRequest<W>) -> N::Message;
+
+    /// Decodes a message that arrived at a client into a request id and the response to that request. Returns `None` if
+    /// the message is not a response.
+    fn reply(&mut self, nodes: &mut N, client: u32, message: N::Message)
+    -> Option<(u32, W::Reply)>;
 }
 
 /// How a trace presents the messages of type `M`, and the states of the nodes that sent them.

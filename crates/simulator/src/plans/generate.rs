@@ -29,7 +29,7 @@ use super::{
 const VIRTUAL_TIMEOUT: Nanos = Nanos::from_millis(40);
 
 /// How long a client of Maelstrom waits for a response.
-pub(crate) const LONG_TIMEOUT: Nanos = Nanos::from_millis(5_000);
+pub const LONG_TIMEOUT: Nanos = Nanos::from_millis(5_000);
 
 /// The time between two rounds of anti-entropy at a node.
 pub(super) const ANTI_ENTROPY: Nanos = Nanos::from_millis(50);

@@ -59,7 +59,7 @@ pub use demands::{Demand, Denial, demands};
 pub(crate) use equal_values::are_distinguished;
 pub use error::PlanError;
 pub use flags::Flags;
-pub(crate) use generate::LONG_TIMEOUT;
+pub use generate::LONG_TIMEOUT;
 pub use generate::generate;
 pub use late_minority::delay_minority;
 pub use leader_schedule::schedule_leaders;

@@ -80,10 +80,10 @@ impl Agenda {
     }
 }
 
-impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// Notes that a client is free, and adds its step at this position. Returns whether it has one.
     pub(super) fn add_to_agenda(&mut self, client: usize, position: usize) -> bool {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         let is_allowed = self.time_limit().is_none_or(|limit| now <= limit);
         let step = self.plan.clients[client]
             .get(position)
@@ -108,21 +108,22 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Sets the alarm for the next steps, unless the clock stands still.
     pub(super) fn resume_agenda(&mut self) {
         if let Some(due) = self.agenda.due() {
-            self.simulation.set_alarm(due, Alarm::Agenda.pack());
+            self.cluster.simulation.set_alarm(due, Alarm::Agenda.pack());
         }
     }
 
     /// Begins the next steps if they are due.
     pub(super) fn take_due_steps(&mut self) {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         let Some(due) = self.agenda.due().filter(|due| *due <= now) else {
             return;
         };
-        let is_in_transition = self.nodes.processes().is_some_and(|processes| {
+        let is_in_transition = self.cluster.nodes.processes().is_some_and(|processes| {
             (0..self.plan.nodes).any(|node| processes.transition(node).is_some())
         });
         if is_in_transition && now < due + MAX_TRANSITION_TIME {
             return self
+                .cluster
                 .simulation
                 .set_alarm(now + POLL_INTERVAL, Alarm::Agenda.pack());
         }
@@ -132,11 +133,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             match item {
                 Item::Request { client, nowait } => {
                     self.agenda.awaited.extend((!nowait).then_some(client));
-                    self.simulation
+                    self.cluster
+                        .simulation
                         .set_alarm(now, Alarm::Invoke(index(client)).pack());
                 }
-                Item::Fault(cue) => self.simulation.schedule(now, cue),
-                Item::Alarm(alarm) => self.simulation.set_alarm(now, alarm.pack()),
+                Item::Fault(cue) => self.cluster.simulation.schedule(now, cue),
+                Item::Alarm(alarm) => self.cluster.simulation.set_alarm(now, alarm.pack()),
             }
         }
         self.resume_agenda();

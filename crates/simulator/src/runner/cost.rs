@@ -18,24 +18,25 @@ const FIRST_CHECK: u64 = 4_096;
 /// The same for runs that are slow, or whose verdict alone is wanted.
 const FIRST_EARLY_CHECK: u64 = 64;
 
-impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// The part of the cost that is limited, in events. Bytes count too, since a faulty store may send ever larger
     /// messages, and then few events could take hours.
     pub(super) fn cost(&self) -> u64 {
-        let usage = self.nodes.usage();
+        let usage = self.cluster.nodes.usage();
         let bytes = usage.bytes.saturating_sub(usage.free_bytes);
-        self.simulation
+        self.cluster
+            .simulation
             .events()
             .saturating_add(bytes / BYTES_PER_EVENT)
     }
 
     /// Checks the history if that is due, and returns whether the run should end.
     pub(super) fn fails_periodic_check(&mut self) -> bool {
-        if self.nodes.processes().is_none() || self.stage == RunStage::Recovery {
+        if self.cluster.nodes.processes().is_none() || self.stage == RunStage::Recovery {
             return false;
         }
-        let usage = self.nodes.usage();
-        let cost = self.simulation.events() + usage.timers + usage.bytes / BYTES_PER_EVENT;
+        let usage = self.cluster.nodes.usage();
+        let cost = self.cluster.simulation.events() + usage.timers + usage.bytes / BYTES_PER_EVENT;
         let first = if self.checks_early() {
             FIRST_EARLY_CHECK
         } else {
@@ -56,8 +57,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Whether only the verdict is wanted, or the run is slow however few events it has.
     fn checks_early(&self) -> bool {
         self.plan.time == Time::Real
-            || self.capabilities.has_relayed_sockets()
-            || self.nodes.usage().needs_only_verdict
+            || self.cluster.capabilities.has_relayed_sockets()
+            || self.cluster.nodes.usage().needs_only_verdict
     }
 
     /// Whether the history is violated whatever later reads return.

@@ -48,11 +48,11 @@ impl FinalReadResults {
     }
 }
 
-impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// When the faults of servers end, if they outlast the operations. If they ended with the last one, TCP would still deliver
     /// what that has sent.
     pub(super) fn end_of_server_faults(&mut self) -> Option<Nanos> {
-        if !self.capabilities.has_relayed_sockets() || self.can_end_early() {
+        if !self.cluster.capabilities.has_relayed_sockets() || self.can_end_early() {
             return None;
         }
         let faults = self
@@ -63,7 +63,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         faults
             .map(|fault| fault.end_ns)
             .max()
-            .filter(|end| *end > self.simulation.now())
+            .filter(|end| *end > self.cluster.simulation.now())
     }
 
     /// Continues after the last planned operation.
@@ -97,12 +97,17 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.was_quiescent = if self.reads_once() {
             // Flushing buffered updates to a service just after the last request does not indicate a polling
             // timer.
-            let active_span = self.last_output.since(self.healed);
-            active_span < self.simulation.now().since(self.last_output)
+            let active_span = self.cluster.last_output.since(self.healed);
+            active_span
+                < self
+                    .cluster
+                    .simulation
+                    .now()
+                    .since(self.cluster.last_output)
         } else {
             // Servers may be silent for minutes before their anti-entropy.
-            !self.capabilities.has_relayed_sockets()
-                && self.simulation.traffic().sent == self.sent_before_settling
+            !self.cluster.capabilities.has_relayed_sockets()
+                && self.cluster.simulation.traffic().sent == self.sent_before_settling
         };
         self.first_final_read = self.history.operations.len();
         self.clients.clear();
@@ -133,7 +138,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     pub(super) fn overlap_silent_reads(&mut self) {
         if self.stage != RunStage::FinalReads
             || !self.round.is_silent
-            || !self.capabilities.fault_rules.in_virtual_time
+            || !self.cluster.capabilities.fault_rules.in_virtual_time
             || std::mem::replace(&mut self.round.overlaps, true)
         {
             return;
@@ -152,12 +157,14 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         let interval = Nanos(self.timeout().0 / reads.len().max(1) as u64);
         for (number, (node, key)) in (0..).zip(reads) {
             let client = index(self.clients.len());
-            let at = self.simulation.now() + interval.times(number);
+            let at = self.cluster.simulation.now() + interval.times(number);
             self.add_client(Work::FinalReads {
                 node,
                 keys: key..key + 1,
             });
-            self.simulation.set_alarm(at, Alarm::Invoke(client).pack());
+            self.cluster
+                .simulation
+                .set_alarm(at, Alarm::Invoke(client).pack());
         }
     }
 
@@ -174,8 +181,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.round.is_silent
             && self.round.overlaps
             && self.round.reads > 1
-            && !self.capabilities.has_relayed_sockets()
-            && self.simulation.now() >= self.healed + silence_timeout
+            && !self.cluster.capabilities.has_relayed_sockets()
+            && self.cluster.simulation.now() >= self.healed + silence_timeout
     }
 
     /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final
@@ -184,7 +191,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         if self.lacks_damaged_node() {
             return self.end_without_final_reads();
         }
-        if self.nodes.processes().is_none() || self.is_hung() {
+        if self.cluster.nodes.processes().is_none() || self.is_hung() {
             self.stage = RunStage::Done;
             return;
         }
@@ -198,7 +205,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             self.stage = RunStage::Done;
             return;
         }
-        let simulated = !self.capabilities.in_real_time;
+        let simulated = !self.cluster.capabilities.in_real_time;
         let may_lag = simulated && self.plan.claim != Claim::Linearizable;
         if results.agree()
             && !(may_lag
@@ -215,7 +222,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         }
         if !results.are_complete() {
             // The links may be slower than the store's own timeouts.
-            self.simulation.speed_up();
+            self.cluster.simulation.speed_up();
         }
         let grace = match &self.previous_results {
             // The reads may have started a read repair, and updates may still be in flight, so read once more.
@@ -248,7 +255,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.plan.time == Time::Lockstep
             && self
                 .between_before_settling
-                .is_some_and(|before| self.simulation.traffic().between > before)
+                .is_some_and(|before| self.cluster.simulation.traffic().between > before)
     }
 
     /// Whether there is only one round of final reads, because the nodes share state through services alone. Every
@@ -257,7 +264,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     fn reads_once(&self) -> bool {
         (self.plan.time == Time::Virtual || self.quiet_period.is_some())
             && self.plan.claim != Claim::Linearizable
-            && self.simulation.traffic().between == 0
+            && self.cluster.simulation.traffic().between == 0
             && self.nodes_used_services()
     }
 
@@ -265,7 +272,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// backoff may be silent for as long as the faults lasted.
     fn time_to_converge(&self) -> Nanos {
         let deadline = self.healed + self.longest_convergence();
-        deadline.since(self.simulation.now() + self.plan.settle_ns)
+        deadline.since(self.cluster.simulation.now() + self.plan.settle_ns)
     }
 
     /// The whole of that time.
@@ -275,10 +282,12 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     fn settle(&mut self, span: Nanos) {
         self.stage = RunStage::Settling;
-        self.sent_before_settling = self.simulation.traffic().sent;
-        self.between_before_settling = Some(self.simulation.traffic().between);
-        let settled = self.simulation.now() + span;
-        self.simulation.set_alarm(settled, Alarm::Settled.pack());
+        self.sent_before_settling = self.cluster.simulation.traffic().sent;
+        self.between_before_settling = Some(self.cluster.simulation.traffic().between);
+        let settled = self.cluster.simulation.now() + span;
+        self.cluster
+            .simulation
+            .set_alarm(settled, Alarm::Settled.pack());
     }
 
     /// Sends what the nodes' timers produced, lets the cluster settle, and repeats the final reads.
@@ -310,9 +319,14 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         all
     }
 
+    /// See [`crate::nodes::Processes::await_timers`].
+    fn await_timers(&mut self, changed: bool) -> Option<crate::nodes::Grace<N::Message>> {
+        self.cluster.nodes.processes_mut()?.await_timers(changed)
+    }
+
     fn send_all(&mut self, outputs: Vec<(u32, Output<N::Message>)>) {
         for (node, output) in outputs {
-            self.out.push(output);
+            self.cluster.out.push(output);
             self.flush(node);
         }
     }

@@ -7,7 +7,7 @@
 
 use sibcheck_checkers::history::{OpId, Status};
 
-use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
+use super::{Alarm, Runner, Work, index};
 use crate::{
     nodes::{Nodes, Output, PeerNetwork},
     plans::{PlanStep, Time},
@@ -18,7 +18,7 @@ use crate::{
 /// The minimum time between inspections of one node, which might otherwise give two writes the same timestamp.
 const MIN_INTERVAL: Nanos = Nanos::from_micros(10);
 
-impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// Handles the next step of a client, if that is to be inspected. Returns false if the step has yet to begin.
     pub(super) fn begin_inspected(&mut self, client: usize) -> bool {
         let Work::Plan {
@@ -42,7 +42,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         let inspector = match self.reserve_inspector(step.node, (steps, next)) {
             Ok(inspector) => inspector,
             Err(later) => {
-                self.simulation
+                self.cluster
+                    .simulation
                     .set_alarm(later, Alarm::Invoke(index(client)).pack());
                 return true;
             }
@@ -50,7 +51,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         self.set_instant_work(step.node, true);
         let before = self
             .read_directly(inspector, step, read)
-            .filter(|_| self.simulation.is_running(step.node));
+            .filter(|_| self.cluster.simulation.is_running(step.node));
         if let Some(before) = before {
             self.clients[client].work = Work::Plan {
                 client: steps,
@@ -71,9 +72,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     }
 
     fn set_instant_work(&mut self, node: u32, is_instant: bool) {
-        if self.simulation.is_running(node)
-            && let Some(processes) = self.nodes.processes_mut()
-            && processes.set_instant_work(node, is_instant, &mut self.out)
+        if self.cluster.simulation.is_running(node)
+            && let Some(processes) = self.cluster.nodes.processes_mut()
+            && processes.set_instant_work(node, is_instant, &mut self.cluster.out)
         {
             self.flush(node);
             self.sync_with_nodes();
@@ -82,7 +83,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Assigns a step to the inspector of a node, and returns that client, or else the time at which to try again.
     fn reserve_inspector(&mut self, node: u32, step: (usize, usize)) -> Result<usize, Nanos> {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         let work = Work::Inspections {
             node,
             latest: now,
@@ -108,18 +109,20 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Reads the key of a step at its node. Returns the read if it succeeded at once.
     fn read_directly(&mut self, inspector: usize, step: &PlanStep, read: W::Act) -> Option<OpId> {
         if self.clients[inspector].pending.is_some()
-            || !self.simulation.is_running(step.node)
-            || self.nodes_have_failed()
+            || !self.cluster.simulation.is_running(step.node)
+            || self.cluster.has_failed()
         {
             return None;
         }
         let (op, response) = self.invoke_directly(inspector, step, read);
-        self.note_responses(step.node);
-        let response = response.map(|position| self.out.remove(position));
+        let (cluster, mut requests) = self.observed_cluster();
+        cluster.report_responses(step.node, &mut requests);
+        let response = response.map(|position| self.cluster.out.remove(position));
         self.flush(step.node);
         self.sync_with_nodes();
         if let Some(Output::Send(to, message)) = response {
-            self.simulation
+            self.cluster
+                .simulation
                 .bypass(Address::Node(step.node), to, &message);
             self.handle_response(self.clients[inspector].identity, message);
         }
@@ -140,37 +143,24 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         let message = self.encode_request(call.op, request);
         self.set_timeout(call.op);
         let from = Address::Client(self.clients[client].identity);
-        self.simulation
+        self.cluster
+            .simulation
             .bypass(from, Address::Node(step.node), &message);
-        self.note_request_arrival(call.op, step.node);
-        self.nodes.deliver(step.node, from, message, &mut self.out);
+        let (cluster, mut requests) = self.observed_cluster();
+        cluster.deliver(step.node, from, message, &mut requests);
         let is_response = |output: &_| matches!(output, Output::Send(to, _) if *to == from);
-        (call.op, self.out.iter().position(is_response))
-    }
-
-    /// Reports the messages to waiting clients in the output of a node.
-    pub(super) fn note_responses(&mut self, node: u32) {
-        let knowledge = SimulatedKnowledge(&self.simulation);
-        for output in &self.out {
-            if let Output::Send(Address::Client(identity), _) = output
-                && let Some(owner) = self.identity_owners.get(*identity as usize)
-                && let Some(client) = self.clients.get(*owner as usize)
-                && let Some(op) = client.pending.filter(|_| client.identity == *identity)
-            {
-                self.client_state.on_response_sent(op, node, &knowledge);
-            }
-        }
+        (call.op, self.cluster.out.iter().position(is_response))
     }
 
     /// How the nodes have shared their state.
     pub(super) fn channels(&self) -> Channels {
-        if self.capabilities.network == PeerNetwork::OwnSockets
-            || self.capabilities.has_side_channel
+        if self.cluster.capabilities.network == PeerNetwork::OwnSockets
+            || self.cluster.capabilities.has_side_channel
         {
             Channels::Unknown
         } else if self.nodes_used_services() {
             Channels::Services
-        } else if self.plan.nodes == 1 || self.simulation.traffic().between > 0 {
+        } else if self.plan.nodes == 1 || self.cluster.simulation.traffic().between > 0 {
             Channels::Messages
         } else {
             Channels::Unknown

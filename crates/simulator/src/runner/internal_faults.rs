@@ -42,7 +42,7 @@ impl InternalFaults {
     }
 }
 
-impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// Schedules them.
     pub(super) fn schedule_internal_faults(&mut self) {
         for (position, fault) in self.plan.faults.iter().enumerate() {
@@ -51,7 +51,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 if self.plan.is_scenario() {
                     self.agenda.add_alarm(fault.begin_ns, alarm);
                 } else {
-                    self.simulation.set_alarm(fault.begin_ns, alarm.pack());
+                    self.cluster
+                        .simulation
+                        .set_alarm(fault.begin_ns, alarm.pack());
                 }
                 self.internal.waiting.push(position);
             }
@@ -68,7 +70,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     fn begin(&mut self, position: usize) {
         match self.plan.faults[position].what {
-            FaultKind::Action { node, ref name } if self.simulation.is_running(node) => {
+            FaultKind::Action { node, ref name } if self.cluster.simulation.is_running(node) => {
                 self.internal.action = position;
                 self.apply_internal_fault(node, FaultRequest::Act(name));
             }
@@ -92,7 +94,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 self.internal.corruption = position;
                 self.internal.is_damaged = true;
                 self.apply_internal_fault(node, FaultRequest::Corrupt(choice));
-                self.take_down(outage, Some(self.simulation.now() + DOWNTIME));
+                self.take_down(outage, Some(self.cluster.simulation.now() + DOWNTIME));
             }
             _ => {}
         }
@@ -100,37 +102,42 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Returns whether a node may get a fault of its disk, and notes that it has one.
     fn begin_disk_fault(&mut self, node: u32) -> bool {
-        let is_allowed =
-            !self.internal.stays_down && !self.simulation.exceeds_max_down(|other| other == node);
+        let is_allowed = !self.internal.stays_down
+            && !self
+                .cluster
+                .simulation
+                .exceeds_max_down(|other| other == node);
         if is_allowed {
             self.internal.node = node;
-            self.simulation.note_failing_disk(node);
+            self.cluster.simulation.note_failing_disk(node);
         }
         is_allowed
     }
 
     fn apply_internal_fault(&mut self, node: u32, request: FaultRequest<'_>) {
-        if let Some(processes) = self.nodes.processes_mut() {
-            processes.apply_internal_fault(node, request, &mut self.out);
+        if let Some(processes) = self.cluster.nodes.processes_mut() {
+            processes.apply_internal_fault(node, request, &mut self.cluster.out);
         }
         self.flush(node);
     }
 
     fn take_down(&mut self, outage: Outage, end: Option<Nanos>) {
         if let Some(event) = self
+            .cluster
             .simulation
             .begin_outage(outage.of(self.internal.node, None), end)
         {
-            self.handle(event);
+            let (cluster, mut requests) = self.observed_cluster();
+            cluster.handle(event, &mut requests);
         }
     }
 
     /// Restarts a node that has gone on after an error, once that is over. Its memory may hide the damage.
     pub(super) fn restart_after_error(&mut self) {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         if now >= self.internal.end_of_error
             && let Some((outage, incarnation)) = self.internal.restart.take()
-            && incarnation == self.simulation.incarnation(self.internal.node)
+            && incarnation == self.cluster.simulation.incarnation(self.internal.node)
         {
             self.take_down(outage, Some(now + DOWNTIME));
         }
@@ -157,21 +164,29 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Follows what has come of them.
     pub(super) fn handle_fault_events(&mut self, events: Vec<FaultEvent>) {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         for event in events {
             match event {
-                FaultEvent::ActionRequested => self.simulation.note_strike(self.internal.action),
-                FaultEvent::Flipped => self.simulation.note_strike(self.internal.corruption),
+                FaultEvent::ActionRequested => {
+                    self.cluster.simulation.note_strike(self.internal.action)
+                }
+                FaultEvent::Flipped => self
+                    .cluster
+                    .simulation
+                    .note_strike(self.internal.corruption),
                 FaultEvent::Struck => {
-                    self.simulation.note_strike(self.internal.error);
+                    self.cluster.simulation.note_strike(self.internal.error);
                     let (outage, span) = self.internal.armed.take().unwrap_or_default();
                     if let Some(outage) = outage {
                         self.internal.is_damaged = true;
-                        self.internal.restart =
-                            Some((outage, self.simulation.incarnation(self.internal.node)));
+                        self.internal.restart = Some((
+                            outage,
+                            self.cluster.simulation.incarnation(self.internal.node),
+                        ));
                     }
                     self.internal.end_of_error = now + span;
-                    self.simulation
+                    self.cluster
+                        .simulation
                         .set_alarm(now + span, Alarm::DiskErrorEnds.pack());
                 }
                 FaultEvent::Exited => {

@@ -1,6 +1,6 @@
 //! Runs a plan on nodes and returns the history.
 //!
-//! The runner plays the clients. Each client is sequential: it sends a request, waits for the response or a timeout,
+//! The runner plays the clients of a [`Cluster`]. Each client is sequential: it sends a request, waits for the response or a timeout,
 //! and continues. The [workload](crate::workloads) determines what clients request, remember and record; the runner
 //! handles time, names and order, and is the same for all workloads.
 //!
@@ -13,9 +13,9 @@ mod cost;
 mod final_reads;
 mod inspection;
 mod internal_faults;
-mod processes;
 mod recording;
 mod recovery;
+mod requests;
 mod shortfall;
 
 pub use behaviours::Behaviours;
@@ -31,7 +31,7 @@ use sibcheck_checkers::{
     Object,
     history::{self, Action, Actions as _, Header, History, OpId, Operation, Party, Status},
 };
-use sibcheck_stores::{Change, Load};
+use sibcheck_stores::Load;
 
 use self::{
     agenda::Agenda,
@@ -39,20 +39,18 @@ use self::{
     internal_faults::InternalFaults,
 };
 use crate::{
+    cluster::{Cluster, Step},
     facts::{Fact, OrderedCounts},
-    nodes::{
-        Capabilities, InProcess, NodeFault, NodeStatistics, Nodes, Output, Serves, StoreUnderTest,
-        TraceFormat,
-    },
+    nodes::{Direct, InProcess, NodeStatistics, Nodes, Serves, StoreUnderTest, Translator},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
-        self, Address, Death, Fault, FaultEffects, FaultKind, MessageEffect, Nanos, Purpose,
-        Random, Simulation, SimulationEvent, Traffic,
+        self, Address, Fault, FaultEffects, FaultKind, MessageEffect, Nanos, Purpose, Random,
+        Simulation, Traffic,
     },
     trace::TraceEvent,
     workloads::{
         Act, Call, CausalKnowledge, ClientRequest, Clients, Invocation, ReplicaObserver,
-        RetryTarget, RunSetup, Workload, collections,
+        RetryTarget, RunSetup, Workload,
     },
 };
 
@@ -108,9 +106,13 @@ pub struct Run {
     pub load: Load,
 }
 
-/// Runs a plan on the given nodes.
-pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> RecordedRun<W::Object> {
-    let mut runner = Runner::new(plan, nodes);
+/// Runs a plan on nodes in this process.
+pub fn drive<W: Workload, N: Serves<W>>(
+    plan: &Plan,
+    nodes: &mut InProcess<W, N>,
+) -> RecordedRun<W::Object> {
+    let translator = &mut Direct;
+    let mut runner = Runner::new(plan, nodes, translator);
     runner.run();
     runner.finish().0
 }
@@ -152,42 +154,44 @@ pub fn explore_store<W: Workload, N: Serves<W>>(
     plan: &Plan,
 ) -> (RecordedRun<W::Object>, Behaviours) {
     let nodes = &mut built_in::<W, N>(store, plan);
-    let (recorded, recording) = drive_recorded(plan, nodes);
+    let (recorded, recording) = drive_recorded(plan, nodes, &mut Direct);
     (recorded, recording.behaviours(plan.nodes, nodes))
 }
 
 /// Runs a plan on the given nodes up to the time `until` and leaves them in that state: all events until then have
 /// happened, faults continue, and there are no final reads. Additions to the plan for later times do not change the
 /// result. O(events until then).
-pub fn drive_until<W: Workload, N: Nodes<W>>(
+pub fn drive_until<W: Workload, N: Serves<W>>(
     plan: &Plan,
-    nodes: &mut N,
+    nodes: &mut InProcess<W, N>,
     until: Nanos,
 ) -> RecordedRun<W::Object> {
-    let mut runner = Runner::new(plan, nodes);
+    let translator = &mut Direct;
+    let mut runner = Runner::new(plan, nodes, translator);
     runner.until = Some(until);
     runner.run();
     runner.finish().0
 }
 
 /// Like [`drive`], but also returns its trace.
-pub fn drive_traced<W: Workload, N: Nodes<W> + TraceFormat<N::Message>>(
+pub fn drive_traced<W: Workload, N: Serves<W>>(
     plan: &Plan,
-    nodes: &mut N,
+    nodes: &mut InProcess<W, N>,
 ) -> (RecordedRun<W::Object>, Vec<TraceEvent>) {
-    let (recorded, recording) = drive_recorded(plan, nodes);
+    let (recorded, recording) = drive_recorded(plan, nodes, &mut Direct);
     let history = &recorded.history;
     let trace = recording.trace(&history.clients, &history.nodes, nodes);
     (recorded, trace)
 }
 
-/// Like [`drive`], but also records what a trace is made from, in case one is needed.
-pub fn drive_recorded<W: Workload, N: Nodes<W>>(
+/// Runs a plan on any nodes, and also records what a trace is made from, in case one is needed.
+pub fn drive_recorded<W: Workload, N: Nodes>(
     plan: &Plan,
     nodes: &mut N,
+    translator: &mut dyn Translator<W, N>,
 ) -> (RecordedRun<W::Object>, Recording<N::Message>) {
-    let mut runner = Runner::new(plan, nodes);
-    runner.simulation.record();
+    let mut runner = Runner::new(plan, nodes, translator);
+    runner.cluster.simulation.record();
     runner.run();
     runner.finish()
 }
@@ -290,11 +294,10 @@ impl Alarm {
     }
 }
 
-struct Runner<'a, W: Workload, N: Nodes<W>> {
+struct Runner<'a, W: Workload, N: Nodes> {
     plan: &'a Plan,
-    nodes: &'a mut N,
-    capabilities: Capabilities<W::Behaviour>,
-    simulation: Simulation<N::Message>,
+    cluster: Cluster<N, &'a mut N>,
+    translator: &'a mut dyn Translator<W, N>,
     stage: RunStage,
     clients: Vec<Client<W>>,
     /// The clients' state, which belongs to the workload.
@@ -309,7 +312,6 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     history: History<W::Object>,
     /// The index of the client that invoked each operation.
     operation_owners: Vec<u32>,
-    out: Vec<Output<N::Message>>,
     planned: usize,
     /// The index of the first operation in the current round of final reads.
     first_final_read: usize,
@@ -328,10 +330,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     between_before_settling: Option<u64>,
     /// Whether no message was sent during that period.
     was_quiescent: bool,
-    /// [`Capabilities::quiet_period`], until the nodes turn out to have timers that it does not fire.
+    /// [`crate::nodes::Capabilities::quiet_period`], until the nodes turn out to have timers that it does not fire.
     quiet_period: Option<Nanos>,
-    /// The time of the latest output of any node.
-    last_output: Nanos,
     retried_writes: u64,
     /// The cost at which the history was last checked.
     cost_at_check: u64,
@@ -358,9 +358,9 @@ impl<M: Clone> CausalKnowledge for SimulatedKnowledge<'_, M> {
 }
 
 // A crate that uses a method with `#[inline(never)]` calls the copy of a dependency, instead of compiling its own.
-impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
+impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
     #[inline(never)]
-    fn new(plan: &'a Plan, nodes: &'a mut N) -> Self {
+    fn new(plan: &'a Plan, nodes: &'a mut N, translator: &'a mut dyn Translator<W, N>) -> Self {
         let capacity = plan.operations() + plan.keys.len() * plan.nodes as usize;
         let setup = RunSetup {
             nodes: plan.nodes,
@@ -370,8 +370,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             operations: capacity,
             clocks_agree: plan.time != Time::Lockstep,
         };
-        let capabilities = nodes.capabilities();
-        let client_state = W::Clients::new(setup, capabilities.client_behaviour);
+        let client_state = W::Clients::new(setup, translator.client_behaviour(nodes));
         let mut header = Header {
             origin: plan.origin.clone(),
             claim: Some(plan.claim),
@@ -379,16 +378,17 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         };
         client_state.complete_header(&mut header);
         let names = (0..plan.nodes).map(|node| nodes.name(node)).collect();
+        let simulation = if plan.is_scenario() {
+            Simulation::unscheduled(plan.nodes, &plan.network, &plan.faults)
+        } else {
+            Simulation::new(plan.nodes, &plan.network, &plan.faults)
+        };
+        let cluster = Cluster::new(nodes, simulation);
         Self {
             plan,
-            capabilities,
-            quiet_period: capabilities.quiet_period,
-            nodes,
-            simulation: if plan.is_scenario() {
-                Simulation::unscheduled(plan.nodes, &plan.network, &plan.faults)
-            } else {
-                Simulation::new(plan.nodes, &plan.network, &plan.faults)
-            },
+            quiet_period: cluster.capabilities.quiet_period,
+            cluster,
+            translator,
             stage: RunStage::Working,
             clients: Vec::new(),
             client_state,
@@ -406,7 +406,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 tables: Default::default(),
             },
             operation_owners: Vec::with_capacity(capacity),
-            out: Vec::new(),
             planned: 0,
             first_final_read: 0,
             max_events: plan.max_events(),
@@ -418,7 +417,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             sent_before_settling: 0,
             between_before_settling: None,
             was_quiescent: false,
-            last_output: Nanos::ZERO,
             retried_writes: 0,
             cost_at_check: 0,
             extended_timeout: None,
@@ -437,9 +435,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Handles events until the last stage is done, or the run has to end.
     fn handle_events(&mut self) {
         let mut grace = Grace::default();
-        while self.stage != RunStage::Done && !self.nodes_have_failed() {
+        while self.stage != RunStage::Done && !self.cluster.has_failed() {
             // Every wait for a process ends by itself.
-            self.is_abandoned |= grace.is_over() && self.nodes.processes().is_none();
+            self.is_abandoned |= grace.is_over() && self.cluster.nodes.processes().is_none();
             if self.is_abandoned
                 || self.cost() >= self.max_events
                 || self.reached_stop_time()
@@ -447,48 +445,62 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             {
                 return;
             }
-            self.extend_starts();
-            let next_time = self.simulation.next_time();
-            if self.advance_processes() {
-                continue;
+            let until = self.until;
+            let (cluster, mut requests) = self.observed_cluster();
+            match cluster.step(until, &mut requests) {
+                Step::Response { client, message } => self.handle_response(client, message),
+                Step::Alarm(token) => self.handle_alarm(Alarm::unpack(token)),
+                Step::LateOutput(op) if self.plan.time == Time::Lockstep => {
+                    self.extended_timeout = Some(OpId(op));
+                }
+                Step::LateOutput(_) | Step::Internal => {}
+                Step::Idle => break,
             }
-            let event = match self.until {
-                Some(until) => self.simulation.next_event_by(until),
-                None if self.nodes_keep_time() => match self.next_scheduled_event() {
-                    None if next_time.is_some() => continue,
-                    event => event,
-                },
-                None => self.simulation.next_event(),
-            };
-            let Some(event) = event else {
-                break;
-            };
-            self.nodes.set_time(self.simulation.now());
-            self.handle(event);
             self.sync_with_nodes();
         }
     }
 
+    /// Follows what the nodes have done by themselves.
+    #[inline]
+    fn sync_with_nodes(&mut self) {
+        self.cluster.sync();
+        if let Some(processes) = self.cluster.nodes.processes_mut() {
+            let events = processes.take_fault_events();
+            self.handle_fault_events(events);
+        }
+    }
+
+    /// Sends the output of a node.
+    fn flush(&mut self, node: u32) {
+        let (cluster, mut requests) = self.observed_cluster();
+        cluster.flush(node, &mut requests);
+    }
+
+    /// See [`crate::nodes::Processes::time_limit`].
+    #[inline]
+    fn time_limit(&self) -> Option<Nanos> {
+        self.cluster.nodes.processes()?.time_limit()
+    }
+
+    /// See [`crate::nodes::Processes::used_services`].
+    fn nodes_used_services(&self) -> bool {
+        let processes = self.cluster.nodes.processes();
+        processes.is_some_and(crate::nodes::Processes::used_services)
+    }
+
     /// Whether the run has reached its stop time, `until`.
     fn reached_stop_time(&self) -> bool {
-        let next = self.simulation.next_time();
+        let next = self.cluster.simulation.next_time();
         self.until
             .is_some_and(|until| next.is_none_or(|next| next > until))
     }
 
     fn start(&mut self) {
-        if self.capabilities.has_relayed_sockets() {
+        if self.cluster.capabilities.has_relayed_sockets() {
             // For servers, this is half of their failover time.
-            self.simulation.carry_packets(self.plan.settle_ns);
+            self.cluster.simulation.carry_packets(self.plan.settle_ns);
         }
-        self.simulation.set_rules(self.capabilities.fault_rules);
-        for node in 0..self.plan.nodes {
-            self.nodes.start(node, &mut self.out);
-            self.flush(node);
-        }
-        if let Some(processes) = self.nodes.processes_mut() {
-            processes.begin();
-        }
+        self.cluster.start();
         self.schedule_internal_faults();
         for client in 0..self.plan.clients.len() {
             self.add_client(Work::Plan { client, next: 0 });
@@ -506,10 +518,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.planned = self.steps.len();
             self.first_final_read = self.history.operations.len();
             let is_over_budget = self.cost() >= self.max_events;
-            cut_short = is_over_budget.then_some(self.simulation.events());
+            cut_short = is_over_budget.then_some(self.cluster.simulation.events());
         }
-        let mut faults = self.simulation.fault_records();
-        let with_records = self.simulation.faults().zip(&faults);
+        let mut faults = self.cluster.simulation.fault_records();
+        let with_records = self.cluster.simulation.faults().zip(&faults);
         self.history.faults = with_records
             .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
             .collect();
@@ -523,12 +535,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             situations,
             mut facts,
             load,
-        } = self.nodes.statistics();
+        } = self.cluster.nodes.statistics();
         let situations = [self.client_state.situations(), situations].concat();
         facts.note(Fact::RetriedWrite, self.retried_writes);
         facts.note(
             Fact::SeveralDown,
-            self.simulation.had_several_down && self.nodes.processes().is_some(),
+            self.cluster.simulation.had_several_down && self.cluster.nodes.processes().is_some(),
         );
         facts.note(Fact::SideChannel, has_side_channel);
         facts.note(Fact::StayedDown, self.internal.stays_down);
@@ -536,7 +548,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             planned: self.planned,
             first_final_read: self.first_final_read,
             steps: std::mem::take(&mut self.steps),
-            traffic: self.simulation.traffic(),
+            traffic: self.cluster.simulation.traffic(),
             faults,
             healed: self.healed,
             stall: None,
@@ -554,7 +566,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let history = self.history;
         (
             RecordedRun { history, run },
-            Recording(self.simulation.take_trace()),
+            Recording(self.cluster.simulation.take_trace()),
         )
     }
 
@@ -596,7 +608,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Schedules a client's next operation, or notes that it has none.
     fn schedule_next_operation(&mut self, client: usize) {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         let backoff = self.backoff();
         let at = match &self.clients[client].work {
             &Work::Plan { next, .. } if self.plan.is_scenario() => {
@@ -617,7 +629,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             Work::Recovery => return self.end_stage(),
         };
         if let Some(at) = at {
-            self.simulation
+            self.cluster
+                .simulation
                 .set_alarm(at, Alarm::Invoke(index(client)).pack());
             return;
         }
@@ -655,11 +668,14 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             RunStage::Working if self.until.is_some() || !self.agenda.is_empty() => {}
             RunStage::Working => {
                 if let Some(end) = self.end_of_server_faults() {
-                    return self.simulation.set_alarm(end, Alarm::Settled.pack());
+                    return self
+                        .cluster
+                        .simulation
+                        .set_alarm(end, Alarm::Settled.pack());
                 }
                 self.planned = self.history.operations.len();
-                self.simulation.heal();
-                self.healed = self.simulation.now();
+                self.cluster.simulation.heal();
+                self.healed = self.cluster.simulation.now();
                 self.heal_internal_faults();
                 self.begin_settling();
             }
@@ -681,85 +697,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// The client that is still waiting for the response to this operation.
     fn waiting_client(&self, op: OpId) -> Option<usize> {
-        let client = self.operation_owners[op.at()] as usize;
-        let waits = self.clients.get(client)?.pending == Some(op);
-        waits.then_some(client)
-    }
-
-    /// Applies a fault to a node. Any output stays in `out`.
-    fn apply_fault(&mut self, node: u32, fault: NodeFault) {
-        self.nodes.apply_fault(node, fault, &mut self.out);
-    }
-
-    /// Applies a fault, and sends what the node outputs in reaction.
-    fn apply_fault_and_flush(&mut self, node: u32, fault: NodeFault) {
-        self.apply_fault(node, fault);
-        self.flush(node);
-    }
-
-    fn handle(&mut self, event: SimulationEvent<N::Message>) {
-        match event {
-            SimulationEvent::Deliver {
-                from,
-                to: Address::Node(node),
-                message,
-            } => {
-                if let Some(op) = self.nodes.request_id(&message) {
-                    self.note_request_arrival(OpId(op), node);
-                }
-                self.nodes.deliver(node, from, message, &mut self.out);
-                self.flush(node);
-            }
-            SimulationEvent::Deliver {
-                to: Address::Client(identity),
-                message,
-                ..
-            } => self.handle_response(identity, message),
-            SimulationEvent::Timer { node, timer } => {
-                self.nodes.timer(node, timer, &mut self.out);
-                self.flush(node);
-            }
-            SimulationEvent::Die { node, death } => self.kill(node, death),
-            SimulationEvent::SetCrashPoint { node, nth, death } => {
-                if !self.set_crash_point(node, Some((nth, death))) {
-                    self.simulation.note_crash_point_reached(node);
-                    self.kill(node, death);
-                }
-            }
-            SimulationEvent::ClearCrashPoint(node) => {
-                self.set_crash_point(node, None);
-            }
-            SimulationEvent::BackUp(node) => self.apply_fault(node, NodeFault::BackUp),
-            SimulationEvent::Stop(node) => self.apply_fault_and_flush(node, NodeFault::Stop),
-            SimulationEvent::Pause(node) => self.apply_fault(node, NodeFault::Pause),
-            SimulationEvent::Resume(node) => self.apply_fault_and_flush(node, NodeFault::Resume),
-            SimulationEvent::Clock {
-                node,
-                jump_ns,
-                drift_ppm,
-            } => {
-                // Clears the record of clock use, since earlier uses were before this change.
-                self.nodes.take_clock_used(node);
-                self.apply_fault(node, NodeFault::ChangeClock { jump_ns, drift_ppm });
-            }
-            SimulationEvent::Leave(node) => {
-                self.apply_fault_and_flush(node, NodeFault::ChangeMembers(Change::Leave));
-            }
-            SimulationEvent::Remove { node, by } => {
-                self.apply_fault_and_flush(by, NodeFault::RemoveMember(node));
-            }
-            SimulationEvent::Join(node) => {
-                self.apply_fault_and_flush(node, NodeFault::ChangeMembers(Change::Join));
-            }
-            SimulationEvent::Restart(node) => {
-                if self.simulation.is_upgraded(node) {
-                    self.apply_fault(node, NodeFault::Upgrade);
-                }
-                self.nodes.start(node, &mut self.out);
-                self.flush(node);
-            }
-            SimulationEvent::Alarm(token) => self.handle_alarm(Alarm::unpack(token)),
-        }
+        requests::waiting_client(&self.clients, &self.operation_owners, op)
     }
 
     /// Handles one of the runner's own alarms.
@@ -779,65 +717,6 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.end_stage();
             }
             Alarm::Settled => self.begin_final_reads(),
-        }
-    }
-
-    fn kill(&mut self, node: u32, death: Death) {
-        if let Some(lost) = self.nodes.crash(node, death) {
-            self.simulation.note_unsynced(node, death.name(), lost);
-        }
-    }
-
-    /// Notes that a request has reached a node.
-    fn note_request_arrival(&mut self, op: OpId, node: u32) {
-        let knowledge = SimulatedKnowledge(&self.simulation);
-        self.client_state
-            .on_request_arrival(op, &self.history.operations, &knowledge);
-        let step = self.steps.get(op.at());
-        let step = step.map(|(client, step)| &self.plan.clients[*client][*step]);
-        if let Some(Act::Collections(collections::Act {
-            fault_point: Some(point),
-            ..
-        })) = step.map(|step| step.act)
-        {
-            if self
-                .waiting_client(op)
-                .is_some_and(|client| self.client_state.is_decisive(client))
-            {
-                self.simulation.note_commit(node, point);
-            }
-        } else if step.is_some_and(|step| step.act.alone().is_some()) {
-            self.simulation.note_write(node);
-        }
-    }
-
-    fn flush(&mut self, node: u32) {
-        self.place_annotations();
-        if !self.out.is_empty() {
-            self.last_output = self.simulation.now();
-        }
-        if self.simulation.clock_is_wrong(node) && self.nodes.take_clock_used(node) {
-            self.simulation.note_clock_used(node);
-        }
-        self.note_responses(node);
-        for output in self.out.drain(..) {
-            match output {
-                Output::Send(to, message) => {
-                    let has_type = |kind: &str| self.nodes.has_type(&message, kind);
-                    let aimed = self.simulation.fault_for((node, to), has_type);
-                    self.simulation.send_or_lose(
-                        (Address::Node(node), to),
-                        message,
-                        aimed,
-                        |lost| {
-                            if let Some(processes) = self.nodes.processes_mut() {
-                                processes.on_loss(lost);
-                            }
-                        },
-                    );
-                }
-                Output::SetTimer(after, timer) => self.simulation.set_timer(node, after, timer),
-            }
         }
     }
 
@@ -892,7 +771,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     ) -> W::Payload {
         let Call { client, key, op } = call;
         let identity = self.clients[client].identity;
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         self.history.operations.push(Operation {
             client: identity,
             node,
@@ -922,7 +801,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn send_request(&mut self, op: OpId, request: W::Payload) {
         let Operation { client, node, .. } = self.history.operations[op.at()];
         let message = self.encode_request(op, request);
-        self.simulation
+        self.cluster
+            .simulation
             .send(Address::Client(client), Address::Node(node), message);
         self.set_timeout(op);
     }
@@ -931,26 +811,30 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let Operation {
             client, node, key, ..
         } = self.history.operations[op.at()];
-        self.nodes.request(ClientRequest {
-            id: op.0,
-            client: self.history.clients[client as usize].clone(),
-            identity: client,
-            node,
-            key: self.history.keys[key as usize].clone(),
-            payload: request,
-        })
+        self.translator.request(
+            &mut *self.cluster.nodes,
+            ClientRequest {
+                id: op.0,
+                client: self.history.clients[client as usize].clone(),
+                identity: client,
+                node,
+                key: self.history.keys[key as usize].clone(),
+                payload: request,
+            },
+        )
     }
 
     fn set_timeout(&mut self, op: OpId) {
-        let deadline = self.simulation.now() + self.timeout();
-        self.simulation
+        let deadline = self.cluster.simulation.now() + self.timeout();
+        self.cluster
+            .simulation
             .set_alarm(deadline, Alarm::Timeout(op).pack());
     }
 
     /// Resends a client's request to another node, at once or after a delay. Returns false if no retries are left:
     /// redirects may form a cycle.
     fn redirect(&mut self, client: usize, op: OpId, target: RetryTarget) -> bool {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         let Some(retry) = &mut self.clients[client].retry else {
             return false;
         };
@@ -968,7 +852,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 *node = (*node + 1) % self.plan.nodes;
                 let at = now + Nanos(self.plan.timeout_ns.0 / 2);
                 retry.deadline = at + self.plan.timeout_ns;
-                self.simulation.set_alarm(at, Alarm::Retry(op).pack());
+                self.cluster
+                    .simulation
+                    .set_alarm(at, Alarm::Retry(op).pack());
             }
         }
         true
@@ -1003,18 +889,20 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 _ => None,
             },
         );
-        let at = self.simulation.now() + pause.unwrap_or_default();
+        let at = self.cluster.simulation.now() + pause.unwrap_or_default();
         self.clients[client].retry = Some(RetryState {
             request,
             retries_left: 0,
             deadline: at + self.timeout(),
             may_be_in_flight: false,
         });
-        self.simulation.set_alarm(at, Alarm::Retry(op).pack());
+        self.cluster
+            .simulation
+            .set_alarm(at, Alarm::Retry(op).pack());
     }
 
     fn resend(&mut self, client: usize, op: OpId) {
-        let deadline = self.simulation.now() + self.timeout();
+        let deadline = self.cluster.simulation.now() + self.timeout();
         if let Some(retry) = &mut self.clients[client].retry {
             retry.deadline = deadline;
             let request = retry.request.clone();
@@ -1025,7 +913,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Delivers a response to the client with this identity.
     fn handle_response(&mut self, identity: u32, message: N::Message) {
         let owner = self.identity_owners[identity as usize] as usize;
-        let Some((op, mut reply)) = self.nodes.reply(identity, message) else {
+        let Some((op, mut reply)) =
+            self.translator
+                .reply(&mut *self.cluster.nodes, identity, message)
+        else {
             return;
         };
         let op = OpId(op);
@@ -1067,14 +958,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn handle_timeout(&mut self, op: OpId) {
         if let Some(client) = self.waiting_client(op) {
             let retry = self.clients[client].retry.as_ref();
-            if retry.is_some_and(|retry| retry.deadline > self.simulation.now()) {
+            if retry.is_some_and(|retry| retry.deadline > self.cluster.simulation.now()) {
                 // This is the timeout of an earlier attempt.
                 return;
             }
             if self.extended_timeout.take() == Some(op) {
                 // In lockstep a node's own timers fire only now, and its response needs time to arrive.
-                let deadline = self.simulation.now() + self.plan.network.client_latency.longest();
+                let deadline =
+                    self.cluster.simulation.now() + self.plan.network.client_latency.longest();
                 return self
+                    .cluster
                     .simulation
                     .set_alarm(deadline + Nanos(1), Alarm::Timeout(op).pack());
             }
@@ -1105,7 +998,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Completes a client's operation. The client continues with the second part of the same step, if there is one, or
     /// with its next step.
     fn complete(&mut self, call: Call, status: Status) {
-        let now = self.simulation.now();
+        let now = self.cluster.simulation.now();
         let operation = &mut self.history.operations[call.op.at()];
         operation.status = status;
         operation.completed = (status != Status::Info).then_some(now.0);

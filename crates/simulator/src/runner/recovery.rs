@@ -80,17 +80,17 @@ struct Attempts {
     has_missed: bool,
 }
 
-impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// Makes the step after a finished run if that applies, and adds the result to the run.
     pub(super) fn check_recovery(&mut self, run: &mut Run) {
         let is_finished = run.first_final_read < self.history.operations.len()
-            && !self.nodes_have_failed()
+            && !self.cluster.has_failed()
             && !self.is_hung();
-        if !self.capabilities.fault_rules.checks_recovery || !is_finished {
+        if !self.cluster.capabilities.fault_rules.checks_recovery || !is_finished {
             return;
         }
-        let is_undisturbed =
-            self.nodes.processes().is_some() && self.history.faults.iter().all(had_no_effect);
+        let is_undisturbed = self.cluster.nodes.processes().is_some()
+            && self.history.faults.iter().all(had_no_effect);
         let stall = if is_undisturbed && !self.has_served() {
             Stall::FromStart
         } else if is_undisturbed && let Some(request) = self.unanswered_request() {
@@ -103,8 +103,8 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         let operations = self.history.operations.len();
         let keys = self.history.keys.len();
         let clients = self.history.clients.len();
-        let events = self.simulation.trace_length();
-        if let Some(processes) = self.nodes.processes_mut() {
+        let events = self.cluster.simulation.trace_length();
+        if let Some(processes) = self.cluster.nodes.processes_mut() {
             processes.end_plan();
         }
         let stall = if let Stall::Unanswered(_) = stall {
@@ -127,7 +127,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         };
         self.history.operations.truncate(operations);
         self.history.keys.truncate(keys);
-        run.ends_in_recovery = self.nodes_have_failed();
+        run.ends_in_recovery = self.cluster.has_failed();
         // A run that has reached its limit of events shows nothing.
         if self.cost() < self.max_events {
             run.stall = stall;
@@ -136,7 +136,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             run.facts.note(Fact::NotRecovered, true);
         } else {
             self.history.clients.truncate(clients);
-            self.simulation.truncate_trace(events);
+            self.cluster.simulation.truncate_trace(events);
         }
     }
 
@@ -150,7 +150,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
         if self.plan.nodes > 1 {
             return None;
         }
-        self.nodes.processes()?.unanswered_request()
+        self.cluster.nodes.processes()?.unanswered_request()
     }
 
     /// Whether a run has served a read, and had faults from all of which a correct store recovers by itself.
@@ -197,10 +197,10 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
     /// Makes a write like this one, and reads its key until the write is returned or the time is over.
     fn write_and_read_back(&mut self, write: Act) -> Attempts {
         let span = self.time_to_recover();
-        let mut deadline = self.simulation.now() + span;
+        let mut deadline = self.cluster.simulation.now() + span;
         let mut min_attempts = MIN_ATTEMPTS * self.plan.nodes;
         // A correct store need not serve while its links are slower than its timeouts.
-        self.simulation.speed_up();
+        self.cluster.simulation.speed_up();
         self.add_client(Work::Recovery);
         let client = self.clients.len() - 1;
         let mut attempts = Attempts::default();
@@ -211,7 +211,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 written = self.write_new_key(client, node, write);
                 if written.is_some() {
                     // Under a weak claim, the write may need all of that time to become visible.
-                    deadline = self.simulation.now() + span;
+                    deadline = self.cluster.simulation.now() + span;
                     min_attempts += attempt;
                 }
             }
@@ -221,7 +221,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
                 attempts.has_returned = has_returned;
                 attempts.has_missed |= !has_returned;
             }
-            let is_late = attempt + 1 >= min_attempts && self.simulation.now() >= deadline;
+            let is_late = attempt + 1 >= min_attempts && self.cluster.simulation.now() >= deadline;
             if attempts.has_returned || is_late || self.stage != RunStage::Done {
                 break;
             }
@@ -232,8 +232,10 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Lets the nodes run without any request.
     fn pause(&mut self, span: Nanos) {
-        let resume = self.simulation.now() + span;
-        self.simulation.set_alarm(resume, Alarm::Settled.pack());
+        let resume = self.cluster.simulation.now() + span;
+        self.cluster
+            .simulation
+            .set_alarm(resume, Alarm::Settled.pack());
         self.stage = RunStage::Recovery;
         self.handle_events();
     }

@@ -36,6 +36,22 @@ impl Cue {
 }
 
 impl<M: Clone> Simulation<M> {
+    /// Begins a fault that no plan has, after the events that are due now. Returns its position.
+    pub fn begin_fault(&mut self, what: FaultKind) -> usize {
+        let index = self.nemesis.add(Fault {
+            what,
+            begin_ns: self.now,
+            end_ns: Nanos(u64::MAX),
+        });
+        self.schedule(self.now, Cue::Begin(index));
+        index
+    }
+
+    /// Ends the fault at this position, after the events that are due now.
+    pub fn end_fault(&mut self, index: usize) {
+        self.schedule(self.now, Cue::End(index));
+    }
+
     /// Lets a cue take effect at a time.
     pub(crate) fn schedule(&mut self, at: Nanos, cue: Cue) {
         let event = match cue {

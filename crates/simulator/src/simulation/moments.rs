@@ -16,8 +16,18 @@ pub(crate) struct FaultPoint {
 }
 
 impl<M: Clone> Simulation<M> {
+    /// Follows the leader from now on, even if no fault targets it.
+    pub fn track_leader(&mut self) {
+        self.awaiting_trigger.get_or_insert_default();
+    }
+
+    /// The node that seems to lead, if the leader is followed.
+    pub fn leader(&self) -> Option<u32> {
+        self.leadership.leader()
+    }
+
     /// The number of nodes.
-    pub(super) fn node_count(&self) -> u32 {
+    pub(crate) fn node_count(&self) -> u32 {
         u32::try_from(self.nodes.len()).unwrap_or(u32::MAX)
     }
 

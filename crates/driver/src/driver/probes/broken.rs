@@ -107,14 +107,13 @@ impl Prober {
     /// Sends requests to a new cluster, until a node fails. Returns the position of the last one, and the reaction to it.
     /// `None` if the probe is inconclusive.
     fn react(&mut self, bodies: &[Map<String, Json>]) -> Option<(usize, Reaction)> {
-        let timeout = self.response_timeout();
         let mut last = 0;
         self.end();
         let result = self.with_cluster(|cluster| {
             let mut response = None;
             for (at, body) in bodies.iter().enumerate() {
                 last = at;
-                response = cluster.request(0, body, timeout)?;
+                response = cluster.request(0, body)?;
             }
             Ok(response)
         });

@@ -468,7 +468,6 @@ impl Prober {
 
     /// Whether some node accepts a write in this dialect, and returns a value for a read.
     fn confirms(&mut self, dialect: &Dialect) -> bool {
-        let interval = self.retry_interval();
         with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
@@ -478,7 +477,7 @@ impl Prober {
                     if client.write_and_read(cluster, attempt % nodes)? == (true, true) {
                         return Ok(true);
                     }
-                    cluster.run_for(interval)?;
+                    cluster.pause()?;
                 }
                 Ok(false)
             });
@@ -489,8 +488,7 @@ impl Prober {
     /// Sends a meaningless request and returns the response.
     fn send_unknown_request(&mut self) -> Option<Map<String, Json>> {
         let body = Map::from_iter([("type".to_owned(), "no_such_request".into())]);
-        let timeout = self.response_timeout();
-        let response = self.with_cluster(|cluster| cluster.request(0, &body, timeout));
+        let response = self.with_cluster(|cluster| cluster.request(0, &body));
         response.ok().flatten()
     }
 
@@ -502,15 +500,15 @@ impl Prober {
         was_greeted: &mut bool,
         has_hung: &mut bool,
     ) -> Result<DialectSupport, ProbeError> {
-        let timeout = self.response_timeout();
-        let interval = self.retry_interval();
         with_schema!(dialect.schema(), W, schema => {
             let probe = schema.probe();
             self.with_cluster(|cluster| {
                 let nodes = cluster.names().len();
                 cluster.take_log();
-                cluster.send_greeting(schema.greeting(cluster.names(), Topology::default()))?;
-                *was_greeted = cluster.has_accepted_greeting;
+                if let Some(greeting) = schema.greeting(cluster.names(), Topology::default()) {
+                    let accepts = |response: &Map<String, Json>| response.get("type").is_some_and(|kind| kind != "error");
+                    *was_greeted = cluster.request_all(&greeting, nodes)?.iter().any(accepts);
+                }
                 // Nodes that need consensus may still have to elect a leader, or block each other.
                 let attempts = if W::AGREES_FIRST { ROUNDS * nodes } else { 1 };
                 let mut outcome = DialectSupport::NoResponse;
@@ -520,9 +518,9 @@ impl Prober {
                         // A store may abort any transaction, and copies of one at several nodes may conflict.
                         for round in 0..ROUNDS {
                             response = if W::AGREES_FIRST || round > 0 {
-                                cluster.request(attempt % nodes, body, timeout)?
+                                cluster.request(attempt % nodes, body)?
                             } else {
-                                cluster.request_all(0..nodes, body, timeout)?
+                                cluster.request_all(body, 1)?.into_iter().next()
                             };
                             let code = response.as_ref().and_then(ErrorCode::of);
                             if matches!(code, Some(ErrorCode::Abort | ErrorCode::TxnConflict)) {
@@ -536,7 +534,7 @@ impl Prober {
                             if !is_early {
                                 break;
                             }
-                            cluster.run_for(interval)?;
+                            cluster.pause()?;
                         }
                         let Some(response) = response else {
                             *has_hung = true;
@@ -570,7 +568,7 @@ impl Prober {
                         break;
                     }
                     if attempt + 1 < attempts {
-                        cluster.run_for(interval)?;
+                        cluster.pause()?;
                     }
                 }
                 Ok(match outcome {

@@ -8,12 +8,16 @@ use std::time::Duration;
 use sibcheck_base::time::nanos;
 use sibcheck_simulator::{simulation::Nanos, with_schema, workloads::Workload};
 
-use crate::driver::timers::{clamp_period, median_gap, round_to_two_digits};
-
-use super::{Prober, cluster::ProbeCluster, error::ProbeError, vocabulary::ProbeClient};
+use super::{
+    Prober,
+    cluster::ProbeCluster,
+    error::ProbeError,
+    timers::{clamp_period, median_gap, round_to_two_digits},
+    vocabulary::ProbeClient,
+};
 
 /// The limit of the observation for nodes that poll. Unlike real time, it does not depend on the machine's load.
-const MAX_WAKEUPS: u32 = 12_000;
+const MAX_WAKEUPS: u64 = 12_000;
 
 /// The observation ends early once the timers of a single node, the leader, have made it write this often.
 const ENOUGH_HEARTBEATS: usize = 80;
@@ -25,8 +29,8 @@ const FAILOVERS: usize = 3;
 /// The maximum time for a failover, in simulated time.
 const MAX_RECOVERY_TIME: Duration = Duration::from_secs(30);
 
-/// The timeout after which the write is sent to the next node.
-const RESPONSE_TIMEOUT: Duration = Duration::from_millis(200);
+/// The time after which a write is sent to the next node.
+const ATTEMPT_TIME: Duration = Duration::from_millis(200);
 
 /// The behaviour of nodes that need consensus to respond.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -49,7 +53,7 @@ impl Followers {
 
 impl Prober {
     /// Probes how the nodes fail over. `None` if the program cannot run on a simulated clock or fails; then the real
-    /// runs will show why.
+    /// runs will show why. A cluster without timers has had no request, and stays for the next probe.
     pub fn followers(&mut self) -> Option<Followers> {
         if !self.simulated {
             return None;
@@ -58,11 +62,11 @@ impl Prober {
         let found = with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
-            self.once(|cluster| {
+            self.with_cluster(|cluster| {
                 if cluster.is_simulated() { measure_failover(&mut client, cluster) } else { Ok(None) }
             })
         });
-        found.flatten()
+        found.ok().flatten()
     }
 }
 
@@ -72,19 +76,23 @@ fn measure_failover<W: Workload>(
 ) -> Result<Option<Followers>, ProbeError> {
     for _ in 0..Followers::OBSERVATION_TIME.as_secs() {
         cluster.run_for(Duration::from_secs(1))?;
-        let senders = cluster
-            .timer_activity()
-            .filter(|times| times.len() >= ENOUGH_HEARTBEATS);
-        if cluster.wakeups > MAX_WAKEUPS || senders.count() == 1 {
+        let outputs = cluster.nodes().activity.own_outputs.iter();
+        let senders = outputs.filter(|outputs| outputs.len() >= ENOUGH_HEARTBEATS);
+        if cluster.wakeups() > MAX_WAKEUPS || senders.count() == 1 {
             break;
         }
     }
-    let periods = cluster.timer_activity().filter_map(median_gap);
+    let periods = cluster
+        .nodes()
+        .activity
+        .own_outputs
+        .iter()
+        .filter_map(|outputs| median_gap(&Vec::from_iter(outputs.iter().map(|output| output.at))));
     let Some(period) = periods.min() else {
         return Ok(Some(Followers::default()));
     };
     let heartbeat = Duration::from_nanos(period.0);
-    let is_slow = cluster.wakeups > MAX_WAKEUPS;
+    let is_slow = cluster.wakeups() > MAX_WAKEUPS;
     let mut times = Vec::new();
     let mut next = fail_over(client, cluster, heartbeat)?;
     while let Some(time) = next {
@@ -128,20 +136,32 @@ fn fail_over<W: Workload>(
     };
     cluster.isolate(Some(leader));
     let began = cluster.time();
-    // The clock advances only with events, but a write that had to be repeated was not accepted at once.
+    // A write that had to be repeated was not accepted at once.
     let mut waited = Duration::ZERO;
+    let mut first_request = None;
+    // The time of the first success that came after its attempt. All of a slow store's do.
+    let mut late = None;
     for offset in (1..nodes).cycle() {
-        let accepted = client.write_plain(cluster, (leader + offset) % nodes, RESPONSE_TIMEOUT)?;
+        let (node, key) = ((leader + offset) % nodes, client.fresh_key());
+        let Some(request) = client.begin_write(cluster, node, key) else {
+            break;
+        };
+        let first = *first_request.get_or_insert(request);
+        cluster.await_responses(&[request], 1, ATTEMPT_TIME)?;
         let elapsed = cluster.time().saturating_sub(began);
-        if accepted {
+        let acknowledged = client.take_acknowledged(cluster);
+        if acknowledged.contains(&request) {
             return Ok(Some(elapsed.max(waited)));
         }
-        if elapsed > MAX_RECOVERY_TIME || !cluster.has_budget() {
+        if acknowledged.iter().any(|request| *request >= first) {
+            late.get_or_insert(elapsed);
+        }
+        if elapsed > late.map_or(MAX_RECOVERY_TIME, |late| late * 2) || !cluster.has_budget() {
             break;
         }
         // A refusal takes no time.
         cluster.run_for(heartbeat)?;
         waited = heartbeat;
     }
-    Ok(None)
+    Ok(late)
 }

@@ -246,7 +246,6 @@ impl<W: Workload> KindProbe<'_, '_, W> {
 
     /// Finds a node that accepts plain values. If only compare-and-set fails there, the probe goes on without it.
     fn connect(&mut self) -> Result<(), String> {
-        let interval = self.prober.retry_interval();
         while !self.is_connected {
             if self.prober.cluster.is_none() {
                 if self.prober.started >= self.max_started {
@@ -256,7 +255,7 @@ impl<W: Workload> KindProbe<'_, '_, W> {
             }
             let result = self
                 .prober
-                .with_cluster(|cluster| self.client.find_target(cluster, interval));
+                .with_cluster(|cluster| self.client.find_target(cluster));
             let how = match result {
                 Ok(Ok(())) => break,
                 Ok(Err(problem)) => problem,

@@ -1,5 +1,5 @@
-//! Probes a program before any plan runs: which dialect it speaks, which keys, values and requests it accepts, and how
-//! it fails over when its leader is lost.
+//! Probes a program before any plan runs: which dialect it speaks, which keys, values and requests it accepts, how often
+//! its timers fire, and how it fails over when its leader is lost.
 //!
 //! Probes run on temporary clusters like the one that will be checked ([`cluster`]). A probe cluster is reused as long
 //! as it works. If a request has killed or silenced a node, the next probe gets a new one.
@@ -13,14 +13,13 @@ mod extensions;
 mod followers;
 mod guess;
 mod kinds;
-mod network;
-pub(super) mod node;
 mod quorums;
 mod reaction;
 mod refusals;
 mod requests;
 mod survey;
 mod tasks;
+mod timers;
 mod vocabulary;
 
 pub use detect::{DetectionError, Uncheckable};
@@ -29,31 +28,24 @@ pub use followers::Followers;
 pub use kinds::{UnknownRequest, UnsupportedKind, Vocabulary};
 pub use requests::Support;
 pub use survey::Survey;
+pub use timers::PERIODS;
+pub(crate) use timers::{MAX_IDLE_PERIOD, Observation};
 pub use vocabulary::Problem;
 
-use std::{collections::BTreeSet, fs, time::Duration};
+use std::{collections::BTreeSet, fs};
 
 use sibcheck_base::files::remove_folder;
 use sibcheck_campaign::Blame;
-use sibcheck_process::CpuPin;
-use sibcheck_simulator::{
-    plans::{Setup, Time},
-    workloads::Dialect,
-};
+use sibcheck_process::{CpuPin, Process};
+use sibcheck_simulator::{plans::Setup, workloads::Dialect};
 
-use super::{FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program, envelope::MessageIds};
+use super::{FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program};
 use cluster::ProbeCluster;
 use detect::Detection;
 use error::ProbeError;
 
-/// The response timeout in simulated time, and of real servers.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The retry interval for nodes that need consensus to respond, on a simulated clock.
-const RETRY_INTERVAL: Duration = Duration::from_millis(500);
-
-/// The same in real time.
-const REAL_TIME_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// Why some programs cannot run on a simulated clock.
+const NEVER_IDLE: &str = "a node in virtual time never became idle; it may be in a busy loop";
 
 /// Runs probes against a program under test.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -62,6 +54,8 @@ pub struct Prober {
     nodes: u32,
     /// Whether probes use a simulated clock, which some programs and all namespaces do not allow.
     simulated: bool,
+    /// Why a simulated clock has not worked, if it has not.
+    why_real_time: Option<String>,
     /// How the nodes are set up. A refusal that violates one of its patterns for logs is a failure.
     pub setup: Setup,
     deaths: ProbeDeaths,
@@ -71,7 +65,9 @@ pub struct Prober {
     pub is_busy_polling: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
     misaddressed: bool,
-    /// The types of the messages that nodes have sent to each other.
+    /// Whether a node has written to a service, to a peer, or to somebody who does not exist.
+    has_sent: bool,
+    /// The types of the messages that nodes have sent to each other, to themselves, or to unknown addresses.
     peer_types: BTreeSet<String>,
     /// The detected dialects whose probes have failed, beside working ones.
     broken: Vec<Dialect>,
@@ -84,6 +80,8 @@ pub struct Prober {
     /// A death at a start that did not repeat. All later probes fail with it, so that no other attempt excuses it.
     sporadic_death: Option<NodeFailure>,
     cluster: Option<ProbeCluster>,
+    /// Whether no message names the files of its clusters, so that they are removed with it.
+    discards_files: bool,
     /// The CPU to which the cluster is pinned.
     cpu: Option<usize>,
     /// How many clusters were started.
@@ -105,11 +103,13 @@ impl Prober {
             },
             nodes: nodes.max(1),
             simulated: !setup.has_namespaces(),
+            why_real_time: None,
             setup: setup.clone(),
             deaths: deaths.clone(),
             never_idle: false,
             is_busy_polling: false,
             misaddressed: false,
+            has_sent: false,
             peer_types: BTreeSet::new(),
             broken: Vec::new(),
             guessed: None,
@@ -117,11 +117,25 @@ impl Prober {
             needs_ids: false,
             sporadic_death: None,
             cluster: None,
+            discards_files: false,
             cpu: None,
             started: 0,
             inconclusive: None,
             paused: None,
         }
+    }
+
+    /// Creates a prober for timers, whose failures no report shows. It has a folder of its own, which ends with it.
+    pub(crate) fn for_timers(
+        program: &Program,
+        setup: &Setup,
+        nodes: u32,
+        deaths: &ProbeDeaths,
+    ) -> Self {
+        let mut prober = Self::new(program, setup, nodes, deaths);
+        prober.program.folder = program.folder.join("timers");
+        prober.discards_files = true;
+        prober
     }
 
     /// Runs the next probes in real time, since the program is known never to become idle.
@@ -203,16 +217,15 @@ impl Prober {
                 if had_old_data {
                     return result;
                 }
-                self.misaddressed |= cluster.misaddressed();
-                self.peer_types.append(&mut cluster.peer_types);
-                self.is_busy_polling |= cluster.is_busy_polling();
+                self.learn_from(&cluster);
                 if !cluster.has_budget() {
                     self.inconclusive = Some(Inconclusive::Timeout);
                 }
                 match &result {
                     Ok(_) => self.cluster = Some(cluster),
                     Err(ProbeError::Failed(failure)) => {
-                        self.deaths.record(failure, cluster.status.last_request());
+                        self.deaths
+                            .record(failure, cluster.nodes().status.last_request());
                     }
                     Err(_) => {}
                 }
@@ -241,13 +254,26 @@ impl Prober {
                 _ => {}
             }
             match result {
-                Err(ProbeError::Untraceable(_)) if self.simulated => self.simulated = false,
+                Err(ProbeError::Untraceable(why)) if self.simulated => {
+                    self.why_real_time = Some(why);
+                }
                 Err(ProbeError::NeverIdle) if self.simulated => {
-                    (self.simulated, self.never_idle) = (false, true);
+                    (self.why_real_time, self.never_idle) = (Some(NEVER_IDLE.to_owned()), true);
                 }
                 result => return result,
             }
+            self.simulated = false;
         }
+    }
+
+    /// Adds what the nodes of a cluster have shown, whichever probe they were in.
+    fn learn_from(&mut self, cluster: &ProbeCluster) {
+        let nodes = cluster.nodes();
+        self.misaddressed |= nodes.activity.is_misaddressed;
+        self.has_sent |= cluster.has_sent();
+        let types = nodes.sent.keys().chain(&nodes.activity.stray_types);
+        self.peer_types.extend(types.cloned());
+        self.is_busy_polling |= cluster.processes().any(Process::is_busy_polling);
     }
 
     fn start(&mut self) -> Result<ProbeCluster, ProbeError> {
@@ -258,24 +284,8 @@ impl Prober {
         let mut start_with = |needs_ids| {
             self.started += 1;
             let folder = program.folder.join(self.started.to_string());
-            let ids = MessageIds::new(&program.dialect, needs_ids);
-            let create = || {
-                program.create_network(self.nodes, &folder, &self.setup.localhost_ports, Time::Real)
-            };
-            let namespaces = self.setup.has_namespaces().then(create);
-            let namespaces = namespaces.transpose().map_err(|error| {
-                let failure =
-                    NodeFailure::with_message(FailureKind::Start, error.to_string(), None);
-                ProbeError::NotStarted(failure.of_machine())
-            })?;
-            ProbeCluster::start(
-                &program,
-                &self.setup.machine(),
-                self.nodes,
-                (&folder, namespaces.map(|(namespaces, _)| namespaces)),
-                self.simulated,
-                ids,
-            )
+            let place = (self.nodes, folder.as_path());
+            ProbeCluster::start(&program, &self.setup, place, self.simulated, needs_ids)
         };
         let has_died = |started: &Result<ProbeCluster, ProbeError>| match started {
             Err(ProbeError::NotStarted(failure)) => failure.kind() == FailureKind::Death,
@@ -305,30 +315,9 @@ impl Prober {
         } else if is_dead {
             failure = program.with_missing_files(failure);
         }
-        if self.simulated {
-            failure = super::machine::with_date(failure, self.setup.machine().date);
-        }
         Err(ProbeError::NotStarted(
             program.unless_state_is_outside(failure),
         ))
-    }
-
-    /// The response timeout on the cluster's clock.
-    fn response_timeout(&self) -> Duration {
-        if self.simulated || self.setup.has_namespaces() {
-            RESPONSE_TIMEOUT
-        } else {
-            self.program.response_timeout
-        }
-    }
-
-    /// The retry interval on the cluster's clock.
-    fn retry_interval(&self) -> Duration {
-        if self.simulated {
-            RETRY_INTERVAL
-        } else {
-            REAL_TIME_RETRY_INTERVAL
-        }
     }
 
     /// Removes the files of all clusters, which are useful only after a failure.
@@ -341,6 +330,9 @@ impl Drop for Prober {
     fn drop(&mut self) {
         // The processes end before their folder is removed, which fails if something was kept there.
         self.cluster = None;
+        if self.discards_files {
+            self.remove_files();
+        }
         let _ = fs::remove_dir(&self.program.folder);
     }
 }

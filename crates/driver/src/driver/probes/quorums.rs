@@ -9,11 +9,11 @@ impl Prober {
     /// The number of replicas of a key, if nodes that speak `dvv-full` take the quorum of a read from its field `r`: they
     /// accept this number, and refuse a larger one.
     pub(super) fn replicas(&mut self) -> Option<u32> {
-        let (timeout, nodes) = (self.response_timeout(), self.nodes);
+        let nodes = self.nodes;
         let largest = self.once(|cluster| {
             for quorum in (2..=nodes + 1).rev() {
                 let body = object(json!({"type": "get", "key": "x", "r": quorum}));
-                let response = cluster.request(0, &body, timeout)?;
+                let response = cluster.request(0, &body)?;
                 if response.is_some_and(|body| body.get("type") == Some(&"get_ok".into())) {
                     return Ok(Some(quorum));
                 }

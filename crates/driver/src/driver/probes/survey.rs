@@ -41,7 +41,7 @@ pub struct Survey {
     clean: bool,
     /// Whether all requests succeeded; where nodes need consensus, whether any did.
     available: bool,
-    /// Whether a node sent a message to anything but a client.
+    /// Whether a node sent a message to anything but a client or itself.
     pub has_sent: bool,
     /// Whether a node failed after its start, or one of its threads had an uncaught exception.
     has_crashed: bool,
@@ -90,8 +90,7 @@ impl Prober {
         let found = with_schema!(dialect.schema(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
-            let interval = self.retry_interval();
-            self.with_cluster(|cluster| survey(&mut client, cluster, interval))
+            self.with_cluster(|cluster| survey(&mut client, cluster))
         });
         self.end();
         let has_crashed = match &found {
@@ -103,7 +102,7 @@ impl Prober {
         self.remove_files();
         let has_died = has_crashed && found.is_err();
         let found = found.unwrap_or(Survey {
-            has_sent: !self.peer_types.is_empty(),
+            has_sent: self.has_sent,
             ..Survey::default()
         });
         Survey {
@@ -131,7 +130,6 @@ impl Prober {
 fn survey<W: Workload>(
     client: &mut ProbeClient<'_, W>,
     cluster: &mut ProbeCluster,
-    interval: Duration,
 ) -> Result<Survey, ProbeError> {
     let nodes = cluster.names().len();
     let mut succeeded = 0;
@@ -143,23 +141,21 @@ fn survey<W: Workload>(
         } else {
             !success
         };
-        if is_decided || cluster.misaddressed() {
+        if is_decided || cluster.nodes().activity.is_misaddressed {
             break;
         }
         if !success {
             // They may still have to elect a leader.
-            cluster.run_for(interval)?;
+            cluster.pause()?;
         }
     }
-    let has_sent =
-        |cluster: &ProbeCluster| !cluster.peer_types.is_empty() || cluster.uses_services();
     let steps = if cluster.is_simulated() {
         IDLE_STEPS
     } else {
         REAL_TIME_IDLE_STEPS
     };
     for _ in 0..steps {
-        let is_last = has_sent(cluster);
+        let is_last = cluster.has_sent();
         if is_last && !cluster.is_simulated() {
             break;
         }
@@ -169,9 +165,9 @@ fn survey<W: Workload>(
         }
     }
     Ok(Survey {
-        clean: !cluster.misaddressed(),
+        clean: !cluster.nodes().activity.is_misaddressed,
         available: succeeded >= if W::AGREES_FIRST { 1 } else { REQUESTS },
-        has_sent: has_sent(cluster),
+        has_sent: cluster.has_sent(),
         ..Survey::default()
     })
 }

@@ -23,14 +23,12 @@ impl Prober {
             let AnySchema::Registers(schema) = dialect.schema() else {
                 continue;
             };
-            let timeout = self.response_timeout();
-            let interval = self.retry_interval();
             let result = self.with_cluster(|cluster| {
                 for attempt in 0..ATTEMPTS {
                     let node = attempt % cluster.names().len();
                     let mut last = None;
                     for body in schema.task_probe(task) {
-                        last = cluster.request(node, &body, timeout)?;
+                        last = cluster.request(node, &body)?;
                         if last.is_none() {
                             return Ok(None);
                         }
@@ -39,7 +37,7 @@ impl Prober {
                     if is_supported.is_some() || !cluster.has_budget() {
                         return Ok(is_supported);
                     }
-                    cluster.run_for(interval)?;
+                    cluster.pause()?;
                 }
                 Ok(None)
             });
@@ -61,14 +59,13 @@ impl Prober {
     /// Whether the program collects old versions on request. Only stores that combine transactions with regions do.
     pub(super) fn collects_garbage(&mut self) -> bool {
         let body = Map::from_iter([("type".to_owned(), "mvcc_gc".into())]);
-        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         let accepts = self.once(|cluster| {
             for attempt in 0..ATTEMPTS {
-                let response = cluster.request(attempt % cluster.names().len(), &body, timeout)?;
+                let response = cluster.request(attempt % cluster.names().len(), &body)?;
                 if response.is_some_and(|body| body.get("type") == Some(&"mvcc_gc_ok".into())) {
                     return Ok(true);
                 }
-                cluster.run_for(interval)?;
+                cluster.pause()?;
             }
             Ok(false)
         });
@@ -89,12 +86,9 @@ impl Prober {
     /// Sends requests to a node that has just accepted a write of the key 0, if one does. Returns for each whether it
     /// succeeded, or `None` if it got no response.
     fn outcomes<const N: usize>(&mut self, bodies: &[Json; N]) -> Option<[Option<bool>; N]> {
-        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         let write = json!({"type": "write", "key": 0, "value": 0});
         let send = |cluster: &mut ProbeCluster, node, body: &Json| {
-            let response = cluster
-                .request(node, &object(body.clone()), timeout)
-                .ok()??;
+            let response = cluster.request(node, &object(body.clone())).ok()??;
             Some(response.get("type")?.as_str()?.strip_suffix("_ok") == body["type"].as_str())
         };
         self.once(|cluster| {
@@ -106,7 +100,7 @@ impl Prober {
                         bodies.each_ref().map(|body| send(cluster, node, body)),
                     ));
                 }
-                cluster.run_for(interval)?;
+                cluster.pause()?;
             }
             Ok(None)
         })?
@@ -128,23 +122,21 @@ impl Prober {
         let [first, second, duplicate, read] = &schema.task_probe(Task::Retries)[..] else {
             return false;
         };
-        let timeout = self.response_timeout();
-        let interval = self.retry_interval();
         self.end();
         let ignored = self.with_cluster(|cluster| {
             for attempt in 0..ATTEMPTS {
                 let node = attempt % cluster.names().len();
-                cluster.request(node, first, timeout)?;
-                cluster.request(node, second, timeout)?;
+                cluster.request(node, first)?;
+                cluster.request(node, second)?;
                 cluster.reuse_message_id();
-                cluster.request(node, duplicate, timeout)?;
-                let response = cluster.request(node, read, timeout)?;
+                cluster.request(node, duplicate)?;
+                let response = cluster.request(node, read)?;
                 if let Some(ignored) =
                     response.and_then(|response| schema.does_task(Task::Retries, &response))
                 {
                     return Ok(ignored);
                 }
-                cluster.run_for(interval)?;
+                cluster.pause()?;
             }
             Ok(false)
         });

@@ -1,6 +1,6 @@
 //! The client of a probe cluster, which writes and reads in the program's dialect.
 
-use std::{fmt, time::Duration};
+use std::fmt;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{display, numbers::make_numbers_exact};
@@ -14,7 +14,7 @@ use sibcheck_stores::{Change, Key};
 
 use crate::driver::FailureKind;
 
-use super::{Prober, RETRY_INTERVAL, cluster::ProbeCluster, error::ProbeError};
+use super::{Prober, cluster::ProbeCluster, error::ProbeError};
 
 /// The number of attempts per node to write a plain value, for nodes that need consensus to respond.
 pub(super) const ROUNDS: usize = 4;
@@ -98,7 +98,8 @@ pub(super) struct ProbeClient<'p, W: Workload> {
     names: Vec<Actor>,
     values: &'p [Json],
     codec: W::Codec<'p>,
-    timeout: Duration,
+    /// The writes that were begun without waiting, and have not succeeded.
+    open_writes: Vec<(u32, <W::Codec<'p> as Codec<'p, W>>::RequestContext)>,
     log_patterns: Vec<LogPattern>,
     /// The node that receives the requests.
     target: usize,
@@ -123,7 +124,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             values,
             codec: W::Codec::new(schema, &names, 1, values),
             names,
-            timeout: prober.response_timeout(),
+            open_writes: Vec::new(),
             log_patterns: prober.setup.log_patterns.clone(),
             target: 0,
             requests: 0,
@@ -137,6 +138,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     pub(super) fn reset(&mut self) {
         self.codec = W::Codec::new(self.schema, &self.names, 1, self.values);
         self.requests = 0;
+        self.open_writes.clear();
         self.step = "";
     }
 
@@ -194,7 +196,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         cluster: &mut ProbeCluster,
         body: &Map<String, Json>,
     ) -> Result<Option<Map<String, Json>>, ProbeError> {
-        cluster.request(self.target, body, self.timeout)
+        cluster.request(self.target, body)
     }
 
     /// Whether that node reads the first value from a numbered key. `None` if the read fails.
@@ -236,11 +238,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     }
 
     /// Tries one node after the other until one accepts a plain value.
-    pub(super) fn find_target(
-        &mut self,
-        cluster: &mut ProbeCluster,
-        interval: Duration,
-    ) -> ProbeResult<()> {
+    pub(super) fn find_target(&mut self, cluster: &mut ProbeCluster) -> ProbeResult<()> {
         let nodes = cluster.names().len();
         // Nodes that need consensus may still have to elect a leader.
         let rounds = if W::AGREES_FIRST { ROUNDS } else { 1 };
@@ -254,7 +252,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             if attempt + 1 == rounds * nodes || cas_failed > nodes || !cluster.has_budget() {
                 return Ok(Err(how));
             }
-            cluster.run_for(interval)?;
+            cluster.pause()?;
         }
         Ok(Ok(()))
     }
@@ -310,33 +308,43 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         Ok((refusal, true))
     }
 
-    /// Whether a node accepts a plain write.
-    pub(super) fn write_plain(
+    /// A key that no request has used yet.
+    pub(super) fn fresh_key(&self) -> Key {
+        W::plain_key(FIRST_FRESH_KEY + self.unused_key())
+    }
+
+    /// Sends a node a write of the first value, without waiting. Returns the id of the request, if the dialect has writes.
+    pub(super) fn begin_write(
         &mut self,
         cluster: &mut ProbeCluster,
         node: usize,
-        timeout: Duration,
-    ) -> Result<bool, ProbeError> {
-        (self.target, self.timeout) = (node, timeout);
-        self.write(cluster, 0)
+        key: Key,
+    ) -> Option<u32> {
+        self.target = node;
+        let steps = self.codec.probe_requests(0, self.requests.into());
+        let (_, payload) = steps.into_iter().next()?;
+        let request = self.client_request(key, payload);
+        let (body, context) = self.codec.encode(&request);
+        self.requests += 1;
+        let request = cluster.send(0, node, &body);
+        self.open_writes.push((request, context));
+        Some(request)
     }
 
-    /// Whether the node of the last request accepts the value at this position for a new key.
-    pub(super) fn write(
-        &mut self,
-        cluster: &mut ProbeCluster,
-        position: u32,
-    ) -> Result<bool, ProbeError> {
-        let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
-        let Some((step, payload)) = self
-            .codec
-            .probe_requests(position, self.requests.into())
-            .into_iter()
-            .next()
-        else {
-            return Ok(false);
+    /// Returns the ids of those writes that have succeeded since the last call.
+    pub(super) fn take_acknowledged(&mut self, cluster: &mut ProbeCluster) -> Vec<u32> {
+        let has_succeeded = |(request, context): &mut (u32, _)| {
+            let response = cluster.take_response(*request);
+            let reply = response.and_then(|body| self.codec.decode(context, &body).ok());
+            reply.and_then(W::Codec::probe_result).is_some()
         };
-        Ok(self.request(cluster, step, key, payload)?.is_ok())
+        let succeeded = self.open_writes.extract_if(.., has_succeeded);
+        succeeded.map(|(request, _)| request).collect()
+    }
+
+    /// Whether one of those writes has not succeeded.
+    pub(super) const fn has_open_writes(&self) -> bool {
+        !self.open_writes.is_empty()
     }
 
     /// Writes a plain value at a node and reads. Returns whether both responses are successful and have the fields that
@@ -347,7 +355,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         node: usize,
     ) -> Result<(bool, bool), ProbeError> {
         self.target = node;
-        let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
+        let key = self.fresh_key();
         let mut returned = Vec::new();
         for (step, payload) in self.codec.probe_requests(0, self.requests.into()) {
             if step != CAS {
@@ -388,7 +396,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             if !cluster.has_budget() {
                 break;
             }
-            cluster.run_for(RETRY_INTERVAL)?;
+            cluster.pause()?;
         }
         Ok(false)
     }
@@ -410,7 +418,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         position: usize,
     ) -> ProbeResult<()> {
         let is_plain = key.is_none() && position == 0;
-        let key = key.unwrap_or_else(|| W::plain_key(FIRST_FRESH_KEY + self.requests as usize));
+        let key = key.unwrap_or_else(|| self.fresh_key());
         let value = &self.values[position];
         let position = u32::try_from(position).unwrap_or(u32::MAX);
         for (step, payload) in self.codec.probe_requests(position, self.requests.into()) {

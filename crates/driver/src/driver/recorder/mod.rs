@@ -18,7 +18,6 @@ use sibcheck_simulator::{
     runner::Shortfall,
     simulation::Nanos,
     trace::{Annotation, AnnotationKind, TraceEvent},
-    workloads::Workload,
 };
 
 use super::{External, Packet};
@@ -177,7 +176,7 @@ impl Recorder {
     }
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     fn record(&mut self, node: u32, event: SideEvent) {
         let ns = nanos(self.time.now()).cast_signed();
         self.recorder.entries.push(TimedEvent {

@@ -8,10 +8,7 @@ use std::{io, path::Path};
 use serde_json::{Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{Namespaces, Tap};
-use sibcheck_simulator::{
-    plans::{LocalhostPorts, Plan, Time},
-    workloads::Workload,
-};
+use sibcheck_simulator::plans::{LocalhostPorts, Plan, Time};
 
 use super::{External, FailureKind, NodeFailure, Program};
 use relayed::RelayedNetwork;
@@ -101,7 +98,7 @@ pub(super) fn init_body(name: &Actor, names: &[Actor], namespaces: Option<&Names
     body
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Makes the nodes of a plan start in namespaces.
     pub(crate) fn use_namespaces(&mut self, plan: &Plan, ports: &LocalhostPorts) -> io::Result<()> {
         let (namespaces, taps) =

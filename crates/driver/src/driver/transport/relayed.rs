@@ -9,7 +9,6 @@ use sibcheck_simulator::{
     nodes::{Grace, Output},
     plans::Plan,
     simulation::{Address, Death, Nanos},
-    workloads::Workload,
 };
 
 use super::super::{External, FailureKind, Packet};
@@ -78,7 +77,7 @@ impl RelayedNetwork {
     }
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Acts on the run's sockets, if it has any, and passes the current time. An error ends the run.
     fn with_sockets<T>(
         &mut self,

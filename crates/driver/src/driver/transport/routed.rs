@@ -10,7 +10,6 @@ use sibcheck_simulator::{
     nodes::Grace,
     plans::Plan,
     simulation::{Nanos, Packets},
-    workloads::Workload,
 };
 
 use super::{
@@ -69,7 +68,7 @@ impl RoutedNetwork {
     }
 }
 
-impl<W: Workload> External<'_, W> {
+impl External {
     /// Acts on the run's network, if it has one. An error ends the run.
     pub(in crate::driver) fn with_network<T>(
         &mut self,
@@ -83,7 +82,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Every directed link, in the order of its index.
-    fn links(&self) -> impl Iterator<Item = (u32, u32)> + use<W> {
+    fn links(&self) -> impl Iterator<Item = (u32, u32)> + use<> {
         let nodes = u32::try_from(self.names.len()).unwrap_or(0);
         (0..nodes).flat_map(move |from| (0..nodes).map(move |to| (from, to)))
     }
