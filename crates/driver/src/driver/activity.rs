@@ -4,7 +4,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use super::routing::{Body, MAX_TYPES};
+use super::{
+    External,
+    routing::{Body, MAX_TYPES},
+};
 
 /// How long after a message a runtime may still be handling it. In virtual time Go needs 3 ms to start a handler.
 pub(super) const MAX_REACTION_TIME: Duration = Duration::from_millis(10);
@@ -50,17 +53,6 @@ impl Activity {
         self.last_inputs[node as usize] = now;
     }
 
-    /// Records that a node has written something when a timer fired, or at any moment of real time.
-    pub(super) fn on_own_output(&mut self, node: u32, now: Duration) {
-        let outputs = &mut self.own_outputs[node as usize];
-        if outputs.len() < MAX_OUTPUTS {
-            outputs.push(OwnOutput {
-                at: now,
-                may_be_reaction: now <= self.last_inputs[node as usize] + MAX_REACTION_TIME,
-            });
-        }
-    }
-
     /// Records a message to a receiver that does not exist.
     pub(super) fn on_stray_message(&mut self, to: &str, body: &Body) {
         let number = to.strip_prefix('n');
@@ -69,6 +61,22 @@ impl Activity {
         if self.stray_types.len() < MAX_TYPES {
             let kind = body.get("type").and_then(|kind| kind.as_str());
             self.stray_types.extend(kind.map(str::to_owned));
+        }
+    }
+}
+
+impl External {
+    /// Routes what a node has written when a timer fired, or at any moment of real time, and records whether that was anything.
+    pub(super) fn as_own_output(&mut self, node: u32, route: impl FnOnce(&mut Self)) {
+        let (at, bytes) = (self.time.now(), self.usage.bytes);
+        route(self);
+        let last_input = self.activity.last_inputs[node as usize];
+        let outputs = &mut self.activity.own_outputs[node as usize];
+        if self.usage.bytes > bytes && outputs.len() < MAX_OUTPUTS {
+            outputs.push(OwnOutput {
+                at,
+                may_be_reaction: at <= last_input + MAX_REACTION_TIME,
+            });
         }
     }
 }

@@ -148,10 +148,7 @@ impl External {
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
         self.usage.timers += 1;
         self.storm.on_timer(node);
-        if !lines.is_empty() {
-            self.activity.on_own_output(node, self.time.now());
-        }
-        self.handle_output(node, &lines, settled, out);
+        self.as_own_output(node, |this| this.handle_output(node, &lines, settled, out));
     }
 
     pub(super) fn stderr_file(&self, node: u32) -> PathBuf {
@@ -402,10 +399,9 @@ impl External {
                 continue;
             };
             let result = process.collect(&mut lines).map(|()| Idle::Reached);
-            if !lines.is_empty() {
-                self.activity.on_own_output(node, self.time.now());
-            }
-            self.handle_output(node, &lines, result, &mut out);
+            self.as_own_output(node, |this| {
+                this.handle_output(node, &lines, result, &mut out)
+            });
             all.extend(out.drain(..).map(|output| (node, output)));
             lines.clear();
         }
@@ -441,16 +437,15 @@ impl External {
         } else {
             process.wait(timeout, &mut lines)
         };
-        if !lines.is_empty() {
-            self.activity.on_own_output(node, self.time.now());
-        }
-        self.route_output(node, &lines, result.is_err(), out);
         let is_idle = match result {
             Ok(WaitOutcome::ForEver) => true,
             Ok(WaitOutcome::Wrote | WaitOutcome::Silent) => !self.time.is_real(),
             Ok(WaitOutcome::Busy) | Err(_) => false,
         };
-        self.take_unfinished_line(node, is_idle, out);
+        self.as_own_output(node, |this| {
+            this.route_output(node, &lines, result.is_err(), out);
+            this.take_unfinished_line(node, is_idle, out);
+        });
         result.unwrap_or_else(|error| {
             self.fail_process(&error);
             WaitOutcome::ForEver
