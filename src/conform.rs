@@ -14,8 +14,9 @@ use sibcheck_results::{
     exit::{Exit, Failure},
 };
 use sibcheck_simulator::{
-    plans::{DataKinds, PlanStep, Shape, demands},
+    plans::{DataKinds, PlanStep, Shape},
     protocol::ConformanceCase,
+    scenario::demands,
     workloads::{Act, AnySchema, Dialect, Schema as _},
 };
 

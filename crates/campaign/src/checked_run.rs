@@ -319,7 +319,8 @@ mod tests {
     use sibcheck_built_in::{AnyRecordedRun, run_store};
     use sibcheck_simulator::{
         nodes::StoreUnderTest,
-        plans::{SeededChoices, Shape, demands, generate},
+        plans::{SeededChoices, Shape, generate},
+        scenario::demands,
         workloads::{Dialect, Siblings},
     };
     use sibcheck_stores::Store;

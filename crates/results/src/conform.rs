@@ -4,8 +4,8 @@ use serde_json::Value as Json;
 use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
-    plans::{Demand, Denial},
     protocol::{Difference, LineComparison},
+    scenario::{Demand, Denial},
     trace::{self, Fate, MessageEvent, TraceEvent},
 };
 

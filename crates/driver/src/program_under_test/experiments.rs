@@ -1,12 +1,16 @@
 //! Experiments that suggest what a program is built for. Their runs are not counted, and never give a finding.
+//!
+//! An experiment is a scenario, a generated plan, or a probe if its requests depend on the responses.
 
-use std::time::Duration;
+use std::{ops::Range, time::Duration};
 
 use sibcheck_campaign::{CheckedRun, ObservedRun, Planner as _, RunError, Subject};
 use sibcheck_checkers::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Conditions, DataKinds, Plan, PlanStep, SeededChoices, Shape, Time, generate},
+    runner::Shortfall,
+    scenario::{Call, Sequence},
     simulation::{Fault, FaultKind, Latency, Nanos, PartitionShape},
     workloads::WorkloadName,
 };
@@ -102,7 +106,10 @@ impl Experiment {
         // A store that saves in batches cannot have ended one after both numbers of writes.
         let at_once = |fault| {
             (1..=2).try_fold(true, |held, writes| {
-                Ok(held && survives(subject, shape, writes, fault, |_| 0)?)
+                Ok(held
+                    && survives(subject, shape, writes, |sequence| {
+                        restart(sequence, 0..shape.nodes, fault)
+                    })?)
             })
         };
         match self {
@@ -117,13 +124,14 @@ impl Experiment {
             }
             Self::Kill => probe(Prober::survives_crashes),
             Self::PowerLoss => at_once(power_loss),
-            Self::DiskLosses => survives(
-                subject,
-                shape,
-                1,
-                |node| FaultKind::DiskLoss { node },
-                |node| node + 1,
-            ),
+            Self::DiskLosses => survives(subject, shape, 1, |sequence| {
+                for node in 0..shape.nodes {
+                    sequence.wait(sequence.plan().settle_ns);
+                    restart(sequence, node..node + 1, |node| FaultKind::DiskLoss {
+                        node,
+                    });
+                }
+            }),
             Self::ReadsClock => reads_clock(subject, shape),
             Self::Join => probe(Prober::accepts_membership_changes),
             Self::Quorum => (0..CLAIM_RUNS).try_fold(true, |held, seed| {
@@ -138,14 +146,11 @@ impl Experiment {
 /// then share files or sockets, for which virtual time does not wait.
 pub(super) fn works_only_in_lockstep(subject: &ProgramUnderTest, shape: &Shape) -> bool {
     let served_run = |time| {
-        let plan = writing_plan(
-            &Shape {
-                time,
-                ..shape.clone()
-            },
-            PROBE_WRITES,
-        )
-        .ok()?;
+        let shape = Shape {
+            time,
+            ..shape.clone()
+        };
+        let plan = written(subject, &shape, PROBE_WRITES).ok()?.finish();
         let run = run(subject, &plan).ok()?;
         let has = |status| run.operations().any(|operation| operation.status == status);
         (has(Status::Ok) && !has(Status::Info)).then_some(run)
@@ -261,9 +266,16 @@ fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> 
     }
 }
 
-/// A plan with so many writes in a row at one node.
-fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
+/// An empty scenario, and up to so many plain writes of one client at one node for it. The generator knows what a write is in
+/// each dialect, and how long the nodes need before the first.
+fn plain_writes(
+    subject: &ProgramUnderTest,
+    shape: &Shape,
+    count: usize,
+) -> Result<(Sequence, Vec<Call>), Inconclusive> {
     let mut plan = quiet_plan(shape, 0);
+    plan.claim = shape.usual_claim();
+    subject.fit(&mut plan, shape);
     let steps = || plan.clients.iter().flatten();
     let is_change = |step: &PlanStep| step.act.alone().is_some();
     let is_plain = |step: &PlanStep| {
@@ -275,68 +287,58 @@ fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
         .next()
         .zip(steps().find(is_write))
         .ok_or(Inconclusive::Unavailable)?;
-    let delays = std::iter::once(first.think_ns).chain(std::iter::repeat(Nanos::ZERO));
-    let writes = steps().filter(is_write).zip(delays).take(count);
-    plan.clients = vec![
-        writes
-            .map(|(step, think_ns)| PlanStep {
-                think_ns,
-                node: write.node,
-                ..step.clone()
-            })
-            .collect(),
-    ];
-    plan.claim = shape.usual_claim();
-    Ok(plan)
+    let call = |step: &PlanStep| Call {
+        client: 0,
+        node: write.node,
+        key: step.key,
+        act: step.act,
+    };
+    let writes = steps().filter(is_write).take(count).map(call).collect();
+    let start = first.think_ns;
+    Ok((Sequence::new(plan, start), writes))
 }
 
-/// Adds a brief fault of each node to a plan, and a read after them, since faults end with the last operation.
-fn add_faults(
-    plan: &mut Plan,
+/// A scenario with so many writes in a row at one node.
+fn written(
+    subject: &ProgramUnderTest,
     shape: &Shape,
-    fault: fn(u32) -> FaultKind,
-    begin: impl Fn(u32) -> Nanos,
-) -> Option<()> {
+    count: usize,
+) -> Result<Sequence, Inconclusive> {
+    let (mut sequence, writes) = plain_writes(subject, shape, count)?;
+    for write in writes {
+        sequence.send([write]);
+    }
+    Ok(sequence)
+}
+
+/// Takes some nodes down together, and starts them again.
+fn restart(sequence: &mut Sequence, nodes: Range<u32>, fault: fn(u32) -> FaultKind) {
     // A message that is still in flight could carry a write across the restart.
-    let length = BRIEF + plan.network.longest();
-    plan.faults.extend((0..plan.nodes).map(|node| Fault {
-        what: fault(node),
-        begin_ns: begin(node),
-        end_ns: begin(node) + length,
-    }));
-    let steps = quiet_plan(shape, 0).clients.concat();
-    let read = steps.iter().find(|step| step.act.alone().is_none());
-    let mut read = read.or(steps.first())?.clone();
-    read.node = plan.clients.first()?.first()?.node;
-    read.think_ns = plan.faults.last()?.end_ns + plan.settle_ns;
-    plan.clients.push(vec![read]);
-    Some(())
+    let length = BRIEF + sequence.plan().network.longest();
+    sequence.inject(nodes.map(fault), length);
+    sequence.wait(length);
+}
+
+/// The plan of a scenario whose nodes settle at its end.
+fn settled(mut sequence: Sequence) -> Plan {
+    sequence.wait(sequence.plan().settle_ns);
+    sequence.finish()
 }
 
 /// Whether a program tries to keep its state: clients write at all nodes, which then restart cleanly.
 fn persists(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-    let mut plan = writing_plan(shape, PERSISTED_WRITES)?;
-    let writes = plan.clients.concat();
-    let first_write = writes.first().ok_or(Inconclusive::Unavailable)?.think_ns;
-    let nodes = plan.nodes;
-    let client = |node: u32| {
-        let own = writes.iter().skip(node as usize).step_by(nodes as usize);
-        let delays = std::iter::once(first_write).chain(std::iter::repeat(Nanos::ZERO));
-        let step = |(write, think_ns): (&PlanStep, Nanos)| PlanStep {
-            think_ns,
+    let (mut sequence, writes) = plain_writes(subject, shape, PERSISTED_WRITES)?;
+    for round in writes.chunks(shape.nodes as usize) {
+        sequence.send((0..).zip(round).map(|(node, write)| Call {
+            client: node as usize,
             node,
-            ..write.clone()
-        };
-        own.zip(delays).map(step).collect::<Vec<_>>()
-    };
-    plan.clients = (0..nodes)
-        .map(client)
-        .filter(|steps| !steps.is_empty())
-        .collect();
+            ..*write
+        }));
+    }
+    sequence.wait(sequence.plan().settle_ns.times(2));
+    restart(&mut sequence, 0..shape.nodes, stop);
+    let mut plan = settled(sequence);
     plan.network.client_latency = FAST_CLIENTS;
-    subject.fit(&mut plan, shape);
-    let settled = first_write + plan.settle_ns.times(2);
-    add_faults(&mut plan, shape, stop, |_| settled).ok_or(Inconclusive::Unavailable)?;
     let (observed, facts) = observe(subject, &plan, true)?;
     let run = &observed.run;
     if facts.file_evidence == FileEvidence::Persisted {
@@ -356,75 +358,52 @@ fn persists(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclus
         || shape.time != Time::Virtual
             && facts.file_evidence == FileEvidence::Changed
             && !facts.uses_services;
-    Ok(counts_survival && has_survived(&observed, true)?)
+    Ok(counts_survival && has_survived(&observed)?)
 }
 
-/// Whether so many writes survive a fault of each node, which comes `delay` settling times after the last acknowledgement.
+/// Whether so many writes survive the faults that `add_faults` lets follow them.
 fn survives(
     subject: &ProgramUnderTest,
     shape: &Shape,
     writes: usize,
-    fault: fn(u32) -> FaultKind,
-    delay: fn(u32) -> u32,
+    add_faults: impl Fn(&mut Sequence),
 ) -> Result<bool, Inconclusive> {
-    let mut plan = writing_plan(shape, writes)?;
-    subject.fit(&mut plan, shape);
-    let written = run(subject, &plan)?.record.healed;
-    let settle = plan.settle_ns;
-    let begin = |node| written + settle.times(delay(node).into());
-    add_faults(&mut plan, shape, fault, begin).ok_or(Inconclusive::Unavailable)?;
-    let (observed, _) = observe(subject, &plan, false)?;
-    has_survived(&observed, delay(0) > 0)
+    let without_faults = written(subject, shape, writes)?;
+    let mut sequence = without_faults.clone();
+    add_faults(&mut sequence);
+    let (observed, _) = observe(subject, &settled(sequence), false)?;
+    if observed.breach.is_some() {
+        // The faults are the cause only if no node fails without them.
+        run(subject, &without_faults.finish())?;
+    }
+    has_survived(&observed)
 }
 
-/// Whether the writes of a run have survived its faults. Unless these are late, they must follow the last write at once.
-fn has_survived(observed: &ObservedRun, is_late: bool) -> Result<bool, Inconclusive> {
-    // The writes pass without faults, so these are the cause if a node fails.
+/// Whether the writes of a run have survived its faults.
+fn has_survived(observed: &ObservedRun) -> Result<bool, Inconclusive> {
     if observed.is_finding() {
         return Ok(false);
     }
-    let run = &observed.run;
-    let has_shortfall = run
-        .record
-        .shortfalls
-        .iter()
-        .any(|shortfall| !shortfall.is_of_time());
-    // The time of the faults was only estimated.
-    let is_in_order = gap_before_faults(run).is_some_and(|gap| is_late || gap <= BRIEF);
-    let mut final_reads = run.operations().skip(run.record.first_final_read);
-    if !has_shortfall && is_in_order && final_reads.any(|read| read.status == Status::Ok) {
-        Ok(true)
-    } else {
-        Err(Inconclusive::Unavailable)
-    }
-}
-
-/// The time from the last acknowledgement of a write to the first fault. `None` unless all writes were acknowledged, and
-/// then all faults took place.
-fn gap_before_faults(run: &CheckedRun) -> Option<Nanos> {
-    let mut written = 0;
-    for write in run.operations().filter(|operation| operation.is_write) {
-        if write.status != Status::Ok {
-            return None;
-        }
-        written = written.max(write.completed?);
-    }
-    let first_fault = run.record.faults.iter().map(|fault| fault.began).min()??;
-    first_fault.0.checked_sub(written).map(Nanos)
+    let (run, record) = (&observed.run, &observed.run.record);
+    let mut writes = run.operations().filter(|operation| operation.is_write);
+    let mut final_reads = run.operations().skip(record.first_final_read);
+    let was_tested = record.shortfalls.iter().all(Shortfall::is_of_time)
+        && record.faults.iter().all(|fault| fault.began.is_some())
+        && writes.all(|write| write.status == Status::Ok)
+        && final_reads.any(|read| read.status == Status::Ok);
+    was_tested.then_some(true).ok_or(Inconclusive::Unavailable)
 }
 
 fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-    let mut plan = writing_plan(shape, 1)?;
-    let PlanStep { node, think_ns, .. } = plan.clients[0][0];
-    plan.faults = vec![Fault {
-        what: FaultKind::Clock {
-            node,
-            jump_ns: 1,
-            drift_ppm: 0,
-        },
-        begin_ns: think_ns,
-        end_ns: think_ns + plan.timeout_ns,
-    }];
+    let (mut sequence, writes) = plain_writes(subject, shape, 1)?;
+    let skew = |write: &Call| FaultKind::Clock {
+        node: write.node,
+        jump_ns: 1,
+        drift_ppm: 0,
+    };
+    sequence.inject(writes.iter().map(skew), sequence.plan().timeout_ns);
+    sequence.send(writes);
+    let plan = sequence.finish();
     Ok(run(subject, &plan)?
         .record
         .faults

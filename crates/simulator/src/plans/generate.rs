@@ -344,7 +344,7 @@ fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
 }
 
 /// The first keys of a workload, or a nameless one if there is only one object.
-pub(super) fn plain_keys<W: Workload>(schema: Option<&W::Schema>, count: usize) -> Vec<Key> {
+pub(crate) fn plain_keys<W: Workload>(schema: Option<&W::Schema>, count: usize) -> Vec<Key> {
     if schema.is_none_or(Schema::has_keys) {
         let own = |at| schema.and_then(|schema| schema.plain_key(at));
         (0..count)
@@ -357,7 +357,7 @@ pub(super) fn plain_keys<W: Workload>(schema: Option<&W::Schema>, count: usize) 
 
 /// How many periods the healed cluster gets to settle, for each of the first nodes. Even if nodes gossip with random
 /// peers, all of them have most likely heard everything by then.
-pub(super) const PERIODS_TO_SETTLE: u64 = 3;
+pub(crate) const PERIODS_TO_SETTLE: u64 = 3;
 
 /// How many nodes these are. Each further one makes the way between two nodes longer by one step at most.
 const FEW_NODES: u64 = 8;

@@ -10,16 +10,14 @@ use sibcheck_clocks::Actor;
 use super::{
     MAX_REQUESTS,
     faults::OPEN,
+    sequence::{Call, PAUSE, Sequence},
     step::{Operation, Request, Step, StepError, wrong},
 };
 use crate::{
-    plans::{LONG_TIMEOUT, Plan, PlanStep, Shape, Time, are_distinguished, directed::start_time},
+    plans::{LONG_TIMEOUT, Plan, Shape, Time, are_distinguished, directed::start_time},
     simulation::{FaultName, Nanos, NetworkPlan},
     workloads::{Dialect, WorkloadName, collections::signed},
 };
-
-/// The time from the end of a step to the next one.
-const PAUSE: Nanos = Nanos::from_micros(1);
 
 /// The latency of clients. It is below that between nodes, so a step after a write can come before its replication.
 const CLIENT_LATENCY: Nanos = Nanos::from_micros(100);
@@ -35,14 +33,12 @@ pub(super) const fn network(seed: u64) -> NetworkPlan {
 
 /// A plan, and the state of its scenario after the steps so far.
 pub(super) struct Builder<'a> {
-    pub(super) plan: Plan,
+    pub(super) sequence: Sequence,
     nodes: &'a [Actor],
     is_in_real_time: bool,
-    /// The time of the latest step.
-    now: Nanos,
     current_client: String,
-    /// The position of each client and the time of its latest step, by its name and, if it is bound to one, its node.
-    clients: BTreeMap<(String, Option<u32>), (usize, Nanos)>,
+    /// The position of each client, by its name and, if it is bound to one, its node.
+    clients: BTreeMap<(String, Option<u32>), usize>,
     /// The keys and values of the writes, if only its value tells a write from others.
     written: Option<BTreeSet<(u32, u32)>>,
 }
@@ -68,10 +64,9 @@ impl<'a> Builder<'a> {
                 .as_ref()
                 .is_some_and(|dialect| !are_distinguished(dialect));
         Self {
-            plan,
+            sequence: Sequence::new(plan, start_time(shape)),
             nodes,
             is_in_real_time,
-            now: start_time(shape),
             current_client: FIRST_CLIENT.to_owned(),
             clients: BTreeMap::new(),
             written: needs_unique_values.then(BTreeSet::new),
@@ -79,12 +74,12 @@ impl<'a> Builder<'a> {
     }
 
     pub(super) fn has_keys(&self) -> bool {
-        self.plan.has_keys()
+        self.sequence.plan.has_keys()
     }
 
     /// The number of faults so far.
     pub(super) const fn faults(&self) -> usize {
-        self.plan.faults.len()
+        self.sequence.plan.faults.len()
     }
 
     /// Adds a step.
@@ -96,18 +91,20 @@ impl<'a> Builder<'a> {
             Step::Change(change) => {
                 self.wait(PAUSE);
                 let known = self.faults();
-                self.plan.change(change, self.now, self.nodes)?;
-                for fault in &self.plan.faults[known..] {
+                self.sequence
+                    .plan
+                    .change(change, self.sequence.now, self.nodes)?;
+                for fault in &self.sequence.plan.faults[known..] {
                     self.require_support(fault.what.name())?;
                 }
             }
         }
-        if self.plan.operations() > MAX_REQUESTS {
+        if self.sequence.plan.operations() > MAX_REQUESTS {
             return wrong(format!(
                 "a scenario may have {MAX_REQUESTS} requests: split it"
             ));
         }
-        if self.now + PAUSE >= OPEN {
+        if self.sequence.now + PAUSE >= OPEN {
             return wrong("a scenario may last an hour: shorten its steps");
         }
         Ok(())
@@ -115,11 +112,11 @@ impl<'a> Builder<'a> {
 
     /// Lets time pass.
     pub(super) fn wait(&mut self, span: Nanos) {
-        self.now = self.now + span;
+        self.sequence.wait(span);
     }
 
     fn require_support(&self, fault: FaultName) -> Result<(), StepError> {
-        let is_program = self.plan.store.is_none();
+        let is_program = self.sequence.plan.store.is_none();
         if !is_program && fault.is_of_programs() {
             return wrong(format!(
                 "the fault {} needs a program: give --bin COMMAND",
@@ -129,6 +126,7 @@ impl<'a> Builder<'a> {
         if is_program
             && fault == FaultName::Leave
             && !self
+                .sequence
                 .plan
                 .program
                 .as_ref()
@@ -146,18 +144,23 @@ impl<'a> Builder<'a> {
     }
 
     fn send(&mut self, request: &Request) -> Result<(), StepError> {
-        let acts = self.plan.acts_of(&request.operation)?;
+        let acts = self.sequence.plan.acts_of(&request.operation)?;
         let key = match &request.operation {
-            Operation::Transaction(steps) => self.plan.place_key(&steps[0].1),
-            _ => self.plan.place_key(&request.key),
+            Operation::Transaction(steps) => self.sequence.plan.place_key(&steps[0].1),
+            _ => self.sequence.plan.place_key(&request.key),
         };
-        let node = request.via.unwrap_or_else(|| self.plan.first_running());
+        let node = request
+            .via
+            .unwrap_or_else(|| self.sequence.plan.first_running());
         let name = request.client.as_ref().unwrap_or(&self.current_client);
-        let id = (name.clone(), self.plan.binds_clients().then_some(node));
-        let (client, mut previous) = self.clients.remove(&id).unwrap_or_else(|| {
-            self.plan.clients.push(Vec::new());
-            (self.plan.clients.len() - 1, Nanos::ZERO)
-        });
+        let id = (
+            name.clone(),
+            self.sequence.plan.binds_clients().then_some(node),
+        );
+        let client = self
+            .clients
+            .remove(&id)
+            .unwrap_or(self.sequence.plan.clients.len());
         for (number, act) in acts.into_iter().enumerate() {
             if let (Some(written), Some(value)) = (&mut self.written, act.values().first())
                 && !written.insert((key, *value))
@@ -169,33 +172,26 @@ impl<'a> Builder<'a> {
             if number > 0 {
                 self.wait(PAUSE);
             }
-            self.plan.clients[client].push(PlanStep {
-                think_ns: self.now.since(previous),
+            let call = Call {
+                client,
                 node,
                 key,
                 act,
-                nowait: request.nowait,
-            });
-            previous = self.now;
+            };
+            self.sequence.add_call(call, request.nowait);
         }
         // Nobody knows when a client that was not awaited is free again, so its name goes to a new one.
         if !request.nowait {
-            self.clients.insert(id, (client, previous));
+            self.clients.insert(id, client);
         }
         Ok(())
     }
 
     /// Ends the scenario with all its faults. Returns its plan, and the words that this has as numbers.
-    pub(super) fn finish(mut self) -> (Plan, Vec<(String, i64)>) {
-        self.wait(PAUSE);
-        let mut plan = if self.is_in_real_time {
-            self.plan.in_real_time()
-        } else {
-            self.plan
-        };
-        plan.scenario_ns = Some(self.now);
-        for fault in &mut plan.faults {
-            fault.end_ns = fault.end_ns.min(self.now);
+    pub(super) fn finish(self) -> (Plan, Vec<(String, i64)>) {
+        let mut plan = self.sequence.finish();
+        if self.is_in_real_time {
+            plan = plan.in_real_time();
         }
         let stand_ins = use_numbers(&mut plan);
         (plan, stand_ins)

@@ -8,14 +8,17 @@
 //! | `step.rs` | what a line means |
 //! | `line.rs`, `commands.rs` | the parser, and the table of commands |
 //! | `requests.rs`, `faults.rs` | what a step adds to a plan |
-//! | `builder.rs` | the plan of a sequence of steps |
+//! | `builder.rs` | the plan of such steps |
+//! | `sequence.rs` | the schedule of any fixed sequence of requests: of those steps, of `demands.rs`, and of the experiments on programs |
 //! | `text.rs` | the lines of such a plan |
 
 mod builder;
 mod commands;
+mod demands;
 mod faults;
 mod line;
 mod requests;
+mod sequence;
 pub mod short;
 mod step;
 pub mod sweep;
@@ -24,8 +27,10 @@ mod tests;
 mod text;
 
 pub use commands::{COMMANDS, Usage};
+pub use demands::{Demand, Denial, demands};
 pub use faults::OPEN;
 pub use line::{Grammar, words};
+pub use sequence::{Call, Sequence};
 pub use step::{Change, Command, Operation, Request, Step, StepError, Target, View};
 pub use text::text_of;
 

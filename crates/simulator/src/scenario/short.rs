@@ -222,7 +222,7 @@ impl Run<'_> {
     const fn node(&self, role: Role) -> u32 {
         match role {
             Role::Hit => self.hit,
-            Role::Other => (self.hit + 1) % self.builder.plan.nodes,
+            Role::Other => (self.hit + 1) % self.builder.sequence.plan.nodes,
         }
     }
 
@@ -269,7 +269,7 @@ impl Run<'_> {
     fn upgrade(&mut self, node: u32) -> Result<(), StepError> {
         let wait = match self.shape.harshest_restart() {
             Some(_) => start_time(self.shape),
-            None => self.builder.plan.handover_time(),
+            None => self.builder.sequence.plan.handover_time(),
         };
         self.builder.wait(wait);
         self.begin(FaultKind::Upgrade { node })?;
@@ -283,11 +283,17 @@ impl Run<'_> {
         (first, second): (First, Second),
         requests: impl Fn(&mut Self, usize) -> Result<(), StepError>,
     ) -> Result<(), StepError> {
-        let (hit, all): (u32, Vec<u32>) = (self.hit, (0..self.builder.plan.nodes).collect());
+        let (hit, all): (u32, Vec<u32>) =
+            (self.hit, (0..self.builder.sequence.plan.nodes).collect());
         let others: Vec<u32> = all.iter().copied().filter(|node| *node != hit).collect();
         requests(self, 0)?;
-        self.builder
-            .wait(self.builder.plan.settle_ns.since(start_time(self.shape)));
+        self.builder.wait(
+            self.builder
+                .sequence
+                .plan
+                .settle_ns
+                .since(start_time(self.shape)),
+        );
         let ending = match first {
             First::Nothing => None,
             First::Isolated => self
@@ -349,7 +355,13 @@ impl Run<'_> {
     /// Adds the one script whose requests overlap, on the key at this position: a read, and at once a write at each of a few
     /// nodes. The read finds replicas that all differ, and their repair meets the writes.
     fn race(&mut self, position: usize) -> Result<(), StepError> {
-        let key = self.builder.plan.plain_key(position).as_str().to_owned();
+        let key = self
+            .builder
+            .sequence
+            .plan
+            .plain_key(position)
+            .as_str()
+            .to_owned();
         let mut requests = vec![(Operation::Read, self.hit)];
         for offset in (0..self.shape.nodes.min(RACING_WRITES)).rev() {
             let (value, blind) = (self.value(), true);
@@ -374,6 +386,7 @@ impl Run<'_> {
         let has_siblings = self.shape.workload() == WorkloadName::Siblings;
         let deletes = self
             .builder
+            .sequence
             .plan
             .clone()
             .acts_of(&Operation::Delete { blind: false })
@@ -419,7 +432,7 @@ impl Run<'_> {
     /// A value that no other write has.
     fn value(&mut self) -> String {
         self.values += 1;
-        match self.builder.plan.plain_value(self.values - 1) {
+        match self.builder.sequence.plan.plain_value(self.values - 1) {
             Json::String(text) => text,
             other => other.to_string(),
         }
@@ -442,7 +455,13 @@ impl Run<'_> {
             let Some((next, role)) = script[phase] else {
                 continue;
             };
-            let key = self.builder.plan.plain_key(position).as_str().to_owned();
+            let key = self
+                .builder
+                .sequence
+                .plan
+                .plain_key(position)
+                .as_str()
+                .to_owned();
             let client = if next == Move::Blind {
                 format!("{key} in phase {phase}")
             } else {

@@ -45,7 +45,12 @@ fn overtake(
     kind: &str,
     position: usize,
 ) -> Result<(), StepError> {
-    let key = builder.plan.plain_key(position).as_str().to_owned();
+    let key = builder
+        .sequence
+        .plan
+        .plain_key(position)
+        .as_str()
+        .to_owned();
     let request = |operation| {
         Step::Request(Request {
             operation,

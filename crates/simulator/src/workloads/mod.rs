@@ -11,7 +11,8 @@
 //!   checked against;
 //! - the object of its histories, which determines the checker.
 //!
-//! Plans, the runner, nodes, campaigns, corpora and reports do not depend on any of this.
+//! The simulation, a cluster and its nodes know no workload. Plans and the runner use one through these traits, and name one
+//! only to aim requests or faults at what it alone has, such as the commit of a transaction.
 
 mod act_generator;
 mod clients;

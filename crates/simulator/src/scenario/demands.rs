@@ -1,24 +1,20 @@
-//! Demands: basic requirements that every store of a dialect must meet, as small fixed plans without faults.
+//! Demands: basic requirements that every store of a dialect must meet, as small scenarios without faults.
 //!
 //! A demand tests only what the protocol requires. The usual checkers check the result, so a store may name
-//! actors as it likes, count siblings or not, and write clocks in any notation. Operations start ten
-//! milliseconds apart, so that on several nodes a write can reach the others before the next operation;
-//! concurrent operations start together. If nodes have timers, operations are several periods apart, and the
-//! first one waits as long, so that the nodes can elect a leader.
+//! actors as it likes, count siblings or not, and write clocks in any notation. Ten milliseconds pass between
+//! operations, so that on several nodes a write can reach the others; concurrent operations start together. If nodes
+//! have timers, several periods pass, also before the first operation, so that the nodes can elect a leader.
 
 use sibcheck_checkers::{
     AnyCheckedHistory,
     history::{OpId, Status},
 };
 
+use super::{Call, Sequence, builder::network};
 use crate::{
-    simulation::{Nanos, NetworkPlan},
-    workloads::{Act, Acts, Dialect, Schema, Script, Workload, with_schema},
-};
-
-use super::{
-    Plan, PlanStep, Shape,
-    generate::{PERIODS_TO_SETTLE, plain_keys},
+    plans::{PERIODS_TO_SETTLE, Plan, PlanStep, Shape, plain_keys},
+    simulation::Nanos,
+    workloads::{Dialect, Schema, Script, Workload, with_schema},
 };
 
 /// A requirement that every store of a dialect must meet.
@@ -79,39 +75,6 @@ impl Demand {
 /// The time between two operations for nodes without timers.
 const SLOT: Nanos = Nanos::from_millis(10);
 
-/// The latency of requests and answers.
-const CLIENT_LATENCY: Nanos = Nanos::from_micros(100);
-
-/// The latency of messages between nodes.
-const NODE_LATENCY: Nanos = Nanos::from_millis(1);
-
-/// The steps of each client, with pauses so that one operation of the script begins in every slot.
-fn timed<A: Acts + Into<Act>>(script: &Script<A>, nodes: u32, slot: Nanos) -> Vec<Vec<PlanStep>> {
-    let mut clients: Vec<(Nanos, Vec<PlanStep>)> = Vec::new();
-    let mut begin = slot.since(SLOT);
-    for line in &script.lines {
-        let at = line.client as usize;
-        while clients.len() <= at {
-            clients.push((Nanos::ZERO, Vec::new()));
-        }
-        if line.at_once {
-            begin = begin.since(slot);
-        }
-        let legs = 2 * u64::from(line.act.operations());
-        let (free, steps) = &mut clients[at];
-        steps.push(PlanStep {
-            think_ns: begin.since(*free),
-            node: line.client % nodes,
-            key: line.key,
-            act: line.act.into(),
-            nowait: false,
-        });
-        *free = begin + CLIENT_LATENCY.times(legs);
-        begin = begin + slot;
-    }
-    clients.into_iter().map(|(_, steps)| steps).collect()
-}
-
 /// The plan of a script.
 fn plan<W: Workload>(
     schema: &W::Schema,
@@ -125,28 +88,30 @@ fn plan<W: Workload>(
         Some(period) => SLOT + period.times(PERIODS_TO_SETTLE * u64::from(nodes)),
         None => SLOT,
     };
-    let clients = timed(script, nodes, slot);
-    let keys = clients
-        .iter()
-        .flatten()
-        .flat_map(PlanStep::keys)
-        .max()
-        .map(|key| key as usize + 1);
-    let network = NetworkPlan::constant(0, CLIENT_LATENCY, NODE_LATENCY);
     let bounds = Shape {
         time: shape.time,
         period: shape.period,
         claim: schema.demanded(nodes),
         ..Shape::of_program(dialect.clone(), nodes)
     };
-    Plan {
-        keys: plain_keys::<W>(Some(schema), keys.unwrap_or(1)),
-        values: (0..script.values as usize)
-            .map(|at| W::plain_value(at, true))
-            .collect(),
-        clients,
-        ..Plan::blank(&bounds, network, format!("sibcheck conform: {what}"))
+    let blank = Plan::blank(&bounds, network(0), format!("sibcheck conform: {what}"));
+    let mut sequence = Sequence::new(blank, Nanos::ZERO);
+    for together in script.lines.chunk_by(|_, next| next.at_once) {
+        sequence.wait(slot);
+        sequence.send(together.iter().map(|line| Call {
+            client: line.client as usize,
+            node: line.client % nodes,
+            key: line.key,
+            act: line.act.into(),
+        }));
     }
+    let mut plan = sequence.finish();
+    let keys = plan.clients.iter().flatten().flat_map(PlanStep::keys);
+    plan.keys = plain_keys::<W>(Some(schema), keys.max().unwrap_or(0) as usize + 1);
+    plan.values = (0..script.values as usize)
+        .map(|at| W::plain_value(at, true))
+        .collect();
+    plan
 }
 
 /// The demands on every store of this dialect, each for fresh nodes. Only the number of nodes, the kind of
