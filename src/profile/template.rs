@@ -12,7 +12,7 @@ use super::{
     PLANS_FOLDER, VERSION,
     keys::{list, quoted},
 };
-use crate::settings::{FAULTS, Options, PreparedProgram, Row, Rule, TimeMode};
+use crate::settings::{FAULTS, Options, Period, PreparedProgram, Row, Rule, TimeMode};
 
 /// The width of comments.
 const WIDTH: usize = 80;
@@ -152,15 +152,15 @@ fn is_addition(rule: &Rule) -> bool {
 
 /// The options that the probes of a dialect have chosen.
 fn observed(one: &PreparedProgram) -> Options {
-    let all = &one.facts.options;
+    let shape = &one.settings.shape;
     let mut options = Options {
-        nodes: all.nodes,
-        node_names: all.node_names.clone(),
-        time: all.time,
-        period: all.period,
-        recovery: all.recovery,
-        agrees_first: all.agrees_first.filter(|agrees_first| *agrees_first),
-        leave_out: all.leave_out,
+        nodes: Some(shape.nodes),
+        node_names: Some(one.details.program.names.clone()),
+        time: Some(TimeMode(Some(shape.time))),
+        period: Some(Period(shape.period)),
+        recovery: Some(Period(shape.recovery)),
+        agrees_first: shape.agrees_first.then_some(true),
+        leave_out: Some(shape.left_out),
         ..Options::default()
     };
     if one.subject.real_time_because().is_some() {

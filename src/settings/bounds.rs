@@ -171,13 +171,21 @@ fn bounds(
         left_out: options.leave_out.unwrap_or_default(),
         conditions: options.conditions,
     };
+    set_nodes(options, &mut shape, nodes);
+    validate(options, &shape)?;
+    Ok(shape)
+}
+
+/// Sets the number of nodes in some bounds, with the faults and the claim, whose defaults depend on it.
+pub(super) fn set_nodes(options: &Options, shape: &mut Shape, nodes: u32) {
+    shape.nodes = nodes;
     let mut faults = match options.listed_faults() {
         Some(WantedFaults::Named(faults)) => faults.clone(),
-        _ => Shape::usual_faults(store, nodes),
+        _ => Shape::usual_faults(shape.store, nodes),
     };
     faults.extend(&options.changes.added);
     faults.extend(options.upgrades());
-    faults.retain(|fault| !fault.is_internal() && can_occur(*fault, options, &shape));
+    faults.retain(|fault| !fault.is_internal() && can_occur(*fault, options, shape));
     faults.retain(|fault| !options.changes.declined.contains(fault));
     // The plans must not depend on the order in which faults are named.
     faults.order();
@@ -192,8 +200,6 @@ fn bounds(
         Some(ClaimOrLevel::Claim(claim)) if !has_levels => claim,
         _ => shape.usual_claim(),
     };
-    validate(options, &shape)?;
-    Ok(shape)
 }
 
 /// Whether the cluster, the network, the schedule and the dialect have room for a fault.

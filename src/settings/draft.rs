@@ -18,8 +18,8 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    NamedDialect, Options, Period, TimeMode,
-    bounds::can_recover,
+    NamedDialect, Options,
+    bounds::{can_recover, set_nodes},
     facts::{Fact, Facts, Topic},
     resolved::Settings,
     validation::has_free_values,
@@ -140,15 +140,16 @@ impl Draft {
         // Upgrades need the probes of restarts.
         let mut declared = self.declared.clone();
         declared.changes.declined.push(FaultName::Upgrade);
+        let mut small = shape.clone();
+        set_nodes(&declared, &mut small, nodes);
         let variant = |operations| Self {
             shape: Shape {
-                nodes,
                 operations,
                 clients: shape.clients.min(Shape::CLIENTS),
                 keys: shape.keys.min(Shape::KEYS),
                 groups: 1,
                 left_out,
-                ..shape.clone()
+                ..small.clone()
             },
             declared: declared.clone(),
             ..self.clone()
@@ -213,24 +214,5 @@ impl Draft {
         scenario.plan.setup.checks_recovery =
             self.declared.recovers == Some(true) && can_recover(&self.shape);
         Ok(scenario)
-    }
-
-    /// The declared options with all capabilities.
-    pub(super) fn options(&self) -> Options {
-        let shape = &self.shape;
-        Options {
-            nodes: Some(shape.nodes),
-            node_names: Some(self.program.names.clone()),
-            time: Some(TimeMode(Some(shape.time))),
-            period: Some(Period(shape.period)),
-            recovery: Some(Period(shape.recovery)),
-            agrees_first: Some(shape.agrees_first),
-            ops: Some(shape.operations),
-            clients: Some(shape.clients),
-            keys: Some(shape.keys),
-            groups: Some(shape.groups),
-            leave_out: Some(shape.left_out),
-            ..self.declared.clone()
-        }
     }
 }

@@ -7,10 +7,7 @@ use sibcheck_driver::{
     program_under_test::{Experiment, ProgramUnderTest},
 };
 use sibcheck_engine::Inference;
-use sibcheck_simulator::{
-    plans::{Shape, Time},
-    workloads::WorkloadName,
-};
+use sibcheck_simulator::{plans::Time, workloads::WorkloadName};
 
 use super::{facts::Facts, rules::RuleInput};
 
@@ -18,12 +15,11 @@ use super::{facts::Facts, rules::RuleInput};
 /// dialects on the same leader's log are added to `storage`.
 pub(super) fn run_experiments(
     subject: &ProgramUnderTest,
-    shape: &Shape,
     inference: Inference,
     facts: &mut Facts,
     storage: &mut BTreeMap<Experiment, Result<bool, Inconclusive>>,
 ) {
-    let options = &facts.options;
+    let (options, shape) = (&facts.options, &facts.shape);
     let results = &mut facts.experiments;
     let is_affordable = inference >= Inference::Cheap
         && subject.real_time_because().is_none()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use sibcheck_base::sorting::Gather as _;
 use sibcheck_driver::{driver::Inconclusive, program_under_test::Experiment};
+use sibcheck_simulator::plans::Shape;
 
 use super::Options;
 
@@ -38,11 +39,13 @@ pub(crate) enum Fact {
     Unknown(Inconclusive),
 }
 
-/// The declared options, completed by probes.
+/// The declared options, and what the probes have found.
 #[derive(Clone, Debug)]
 pub(crate) struct Facts {
-    /// Every capability has a value here. A promise has one only if it was declared.
+    /// The declared options.
     pub(crate) options: Options,
+    /// The bounds that follow from them, with all that the probes have measured, and with no inferred promise.
+    pub(super) shape: Shape,
     pub(crate) topics: BTreeMap<Topic, Fact>,
     /// The experiments that were needed to suggest the other promises.
     pub(super) experiments: BTreeMap<Experiment, Result<bool, Inconclusive>>,

@@ -4,7 +4,8 @@
 //! flags, sibcheck.toml ──▶ Profile ──▶ Probes ──▶ Facts ──▶ Settings ──▶ plans
 //! ```
 //!
-//! Only [`Probes`] and its experiments start a program. Every other step is a pure function of the one before.
+//! Only [`Probes`] and its experiments start a program. Every other step is a pure function of the one before. The
+//! `Shape` that bounds the plans is built once, from the profile. Probes enter what they measure, and rules what they infer.
 
 mod bounds;
 mod draft;

@@ -27,7 +27,7 @@ use sibcheck_simulator::{
 
 use super::{
     ClaimOrLevel, NamedDialect, Options, Profile, SettingsError,
-    bounds::program_bounds,
+    bounds::{program_bounds, set_nodes},
     draft::{DialectDoubt, Draft, PreparedProgram},
     experiments::run_experiments,
     facts::{Fact, Facts, Topic},
@@ -339,10 +339,8 @@ impl Probes {
             return Ok(Vec::new());
         }
         let variants = self.draft(&named.dialect)?.small_variants();
-        variants
-            .into_iter()
-            .map(|draft| self.complete(draft, named, None, SearchPolicy::SMALL_RUNS))
-            .collect()
+        let complete = |draft| self.complete(draft, named, None, SearchPolicy::SMALL_RUNS);
+        Ok(variants.into_iter().map(complete).collect())
     }
 
     /// Finds out all that the profile leaves open in one dialect.
@@ -365,7 +363,7 @@ impl Probes {
             self.observe(&mut draft, Topic::Values, Self::values)?;
         }
         draft.pace_clients(&self.deaths);
-        let prepared = self.complete(draft, named, logging, self.policy)?;
+        let prepared = self.complete(draft, named, logging, self.policy);
         self.has_virtual_dialect |= prepared.settings.shape.time == Time::Virtual;
         self.replaces_disks |= prepared.settings.replaces_disks;
         Ok(prepared)
@@ -378,13 +376,13 @@ impl Probes {
         named: &NamedDialect,
         logging: Option<Logging>,
         policy: SearchPolicy,
-    ) -> Result<PreparedProgram, SettingsError> {
+    ) -> PreparedProgram {
         let dialect = &named.dialect;
         let mut subject = draft.subject(self.profile.command_line(), named, logging);
         subject.probe_deaths = self.deaths.clone();
         subject.share_ignores_eof(&self.ignores_eof);
         subject.log_checks = self.log_checks.with(draft.declared.log_patterns().cloned());
-        let mut options = draft.options();
+        let mut options = draft.declared.clone();
         let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self
             .replaces_disks
@@ -397,6 +395,7 @@ impl Probes {
         let mut facts = Facts {
             experiments: self.storage.clone(),
             options,
+            shape: draft.shape.clone(),
             topics: draft.topics.clone(),
         };
         // Only dialects that share a leader's log are known to be equally durable.
@@ -406,13 +405,12 @@ impl Probes {
         if !policy.is_small {
             run_experiments(
                 &subject,
-                &draft.shape,
                 self.policy.inference,
                 &mut facts,
                 &mut self.storage,
             );
         }
-        let settings = Settings::new(&facts, dialect, policy)?;
+        let settings = Settings::new(&facts, dialect, policy);
         subject.set_recovery_check(settings.checks_recovery);
         let mut request = ScheduleRequest::default();
         request.policy = policy;
@@ -428,13 +426,13 @@ impl Probes {
         if policy.varies_size && draft.has_free_size() {
             request.sizes = Sizes::of(&subject, &settings.shape);
         }
-        Ok(PreparedProgram {
+        PreparedProgram {
             subject: subject.into(),
             settings,
             facts,
             details: draft,
             request,
-        })
+        }
     }
 
     /// Chooses the names of the nodes, and whether a store that defaults to one node gets three.
@@ -472,13 +470,7 @@ impl Probes {
         program.names = prober.names().clone();
         let survey = survey.unwrap_or_default();
         let evidence = if may_grow && prober.needs_cluster(survey) {
-            *shape = program_bounds(
-                &Options {
-                    nodes: Some(Shape::NODES),
-                    ..declared.clone()
-                },
-                Some(dialect),
-            )?;
+            set_nodes(declared, shape, Shape::NODES);
             let why = match (survey.has_sent, has_registers) {
                 (false, _) => "a node or one of its threads crashed in a cluster of three",
                 (true, true) => "they share their registers",

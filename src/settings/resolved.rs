@@ -13,8 +13,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    SettingsError,
-    bounds::{can_recover, program_bounds},
+    bounds::can_recover,
     facts::Facts,
     rules::{Rule, RuleInput},
 };
@@ -38,13 +37,9 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// The settings for a program.
-    pub(super) fn new(
-        facts: &Facts,
-        dialect: &Dialect,
-        policy: SearchPolicy,
-    ) -> Result<Self, SettingsError> {
+    pub(super) fn new(facts: &Facts, dialect: &Dialect, policy: SearchPolicy) -> Self {
         let options = &facts.options;
-        let mut shape = program_bounds(options, Some(dialect))?;
+        let mut shape = facts.shape.clone();
         let experiment = &mut |experiment| facts.experiments.get(&experiment) == Some(&Ok(true));
         let inferred = RuleInput {
             options,
@@ -78,7 +73,7 @@ impl Settings {
             .extend(faults.iter().filter(|fault| !fault.is_internal()));
         shape.faults.order();
         shape.faults.dedup();
-        Ok(Self {
+        Self {
             shape,
             faults,
             replaces_disks,
@@ -87,7 +82,7 @@ impl Settings {
 
             has_levels: !options.all_faults_at_once && !policy.mixes_faults,
             bursts: options.bursts,
-        })
+        }
     }
 
     /// The fault levels, without any runs.
