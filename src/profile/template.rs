@@ -189,6 +189,10 @@ fn explanation(rule: &Rule) -> Option<String> {
             "claim = \"strict-serializable\"".into(),
             "a weaker level".into(),
         ),
+        Guarantee::Decrements => (
+            "\"pn-counter\" to dialects".into(),
+            "keep \"g-counter\" alone".into(),
+        ),
         Guarantee::Quorum => ("claim = \"quorum\"".into(), "claim = \"eventual\"".into()),
         Guarantee::ReplacedDisks => (
             "replace-disks = true".into(),

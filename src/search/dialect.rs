@@ -299,6 +299,13 @@ fn condition(rule: &Rule, prepared: &PreparedProgram) -> Condition {
                     format!("--claim {level}"),
                 )
             }
+            Guarantee::Decrements => {
+                let dialect = if holds { "pn-counter" } else { "g-counter" };
+                (
+                    format!("dialects = [{dialect:?}]"),
+                    format!("--dialect {dialect}"),
+                )
+            }
             Guarantee::ReplacedDisks => (
                 format!("replace-disks = {holds}"),
                 format!("--replace-disks={holds}"),

@@ -167,12 +167,16 @@ fn add_warnings(checked: &mut SubjectResult, prepared: &PreparedProgram, state: 
 
 /// The flags with which `replay` sets a program up as these runs did.
 fn scenario_flags(program: &SelectedProgram, prepared: &PreparedProgram) -> String {
+    let dialect = prepared.settings.shape.program.as_ref();
     let given = &program.profile.overrides;
     let flags = Flags::default().value("time", given.time);
     // The report adds the flags that a plan needs, too.
     let rows = ROWS.iter().filter(|row| row.scope == Scope::Replay);
     let flags = rows.fold(flags, |flags, row| row.add_flag(flags, given));
-    format!(" --dialect {}{flags}", prepared.subject.dialect_name())
+    format!(
+        " --dialect {}{flags}",
+        prepared.subject.dialect_name(dialect)
+    )
 }
 
 /// Adds what the probes and the runs have shown of a program to a result.

@@ -29,7 +29,8 @@ use crate::observer::Observer;
 pub(super) struct PoolFolder {
     folder: PathBuf,
     store: Option<Store>,
-    dialect: Option<Dialect>,
+    /// The dialects of the plans that may be run.
+    dialects: [Option<Dialect>; 2],
     unread: Vec<PathBuf>,
 }
 
@@ -42,14 +43,17 @@ impl PoolFolder {
         shape: &Shape,
         replaces_disks: bool,
     ) -> Result<Self, Failure> {
-        // The size of a program's runs varies.
+        // The size of a program's runs varies, and so does the guess that a counter takes negative numbers.
+        let counter = name.parse().ok().filter(Dialect::is_counter);
         let bounds = Shape {
+            program: counter.or_else(|| shape.program.clone()),
             operations: 1,
             clients: 1,
             keys: 1,
             groups: 1,
             ..shape.clone()
         };
+        let dialects = [shape.program.clone(), bounds.program.clone()];
         let disks = if replaces_disks { " disks" } else { "" };
         let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let folder_of = |bounds: &serde_json::Value| {
@@ -82,7 +86,7 @@ impl PoolFolder {
         Ok(Self {
             folder,
             store,
-            dialect: shape.program.clone(),
+            dialects,
             unread,
         })
     }
@@ -128,7 +132,7 @@ impl Iterator for PoolFolder {
         let text =
             crate::text_file::read_text(&path, FileKind::Plan).map_err(|error| error.to_string());
         let why = match text.and_then(|text| Plan::read(&text).map_err(|error| error.to_string())) {
-            Ok(plan) if plan.store == self.store && plan.program == self.dialect => {
+            Ok(plan) if plan.store == self.store && self.dialects.contains(&plan.program) => {
                 return Some(Ok(plan));
             }
             Ok(_) => "it is a plan for another store or dialect".to_owned(),

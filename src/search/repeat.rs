@@ -112,7 +112,9 @@ pub(super) fn of_dialect(
     };
     base.selector = program.selector.clone();
     base.selector.no_profile = !program.has_file && profile::find().is_some();
-    base.dialect = Some(dialect.clone());
+    // A counter gets negative numbers only if its dialect is detected.
+    let has_decrements = prepared.settings.guesses().contains(&Guarantee::Decrements);
+    base.dialect = (!has_decrements).then(|| dialect.clone());
     base.limits = None;
     base.no_kept = job.no_kept;
     base.runs = campaign.runs_to_repeat();

@@ -19,6 +19,7 @@ pub(super) fn run_experiments(
     facts: &mut Facts,
     storage: &mut BTreeMap<Experiment, Result<bool, Inconclusive>>,
 ) {
+    let is_detected = facts.has_detected_dialects();
     let (options, shape) = (&facts.options, &facts.shape);
     let results = &mut facts.experiments;
     let is_affordable = inference >= Inference::Cheap
@@ -35,6 +36,7 @@ pub(super) fn run_experiments(
                 false
             }
             Experiment::Kill if is_store => true,
+            Experiment::Decrement => true,
             _ if is_store => is_affordable,
             _ => experiment.is_about_storage() && persistence == Some(Ok(true)),
         };
@@ -48,6 +50,7 @@ pub(super) fn run_experiments(
     RuleInput {
         options,
         dialect: subject.dialect(),
+        is_detected,
         shape,
         experiment,
     }

@@ -52,6 +52,12 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
+    /// Whether the dialects were detected, and not declared.
+    pub(super) fn has_detected_dialects(&self) -> bool {
+        let fact = self.topics.get(&Topic::Dialects);
+        fact.is_some_and(|fact| *fact != Fact::Declared)
+    }
+
     /// Whether an experiment was made, and its answer was no.
     pub(crate) fn has_failed(&self, experiment: Experiment) -> bool {
         self.experiments.get(&experiment) == Some(&Ok(false))

@@ -44,6 +44,7 @@ impl Settings {
         let inferred = RuleInput {
             options,
             dialect,
+            is_detected: facts.has_detected_dialects(),
             shape: &shape,
             experiment,
         }
@@ -59,6 +60,7 @@ impl Settings {
                 Guarantee::Recovery => checks_recovery = true,
                 Guarantee::Quorum => shape.claim = Claim::Quorum,
                 Guarantee::Isolation => {}
+                Guarantee::Decrements => shape.program = Some(Dialect::PN_COUNTER),
                 Guarantee::ReplacedDisks => replaces_disks = true,
                 Guarantee::Survives(fault) => faults.push(fault),
             }
@@ -154,6 +156,7 @@ impl Settings {
             match rule.guarantee {
                 Guarantee::Quorum => narrowed.shape.claim = narrowed.shape.usual_claim(),
                 Guarantee::Isolation => {}
+                Guarantee::Decrements => narrowed.shape.program = Some(Dialect::G_COUNTER),
                 Guarantee::ReplacedDisks => narrowed.replaces_disks = false,
                 Guarantee::Recovery => narrowed.checks_recovery = false,
                 Guarantee::Survives(fault) => {

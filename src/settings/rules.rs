@@ -8,7 +8,7 @@ use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_engine::Inference::{self, Cheap, Full, Neutral};
 use sibcheck_simulator::{
     plans::{
-        Guarantee::{self, Isolation, Quorum, Recovery, ReplacedDisks, Survives},
+        Guarantee::{self, Decrements, Isolation, Quorum, Recovery, ReplacedDisks, Survives},
         Shape, Time,
     },
     simulation::FaultName::{
@@ -147,6 +147,11 @@ const RULES: &[Rule] = &[
         applies: |_| true,
     },
     Rule {
+        guarantee: Decrements, is_guess: true, level: Cheap,
+        evidence: "every node of a detected g-counter showed a subtraction, after all had agreed on an addition",
+        applies: |input| input.passes(Experiment::Decrement),
+    },
+    Rule {
         guarantee: Recovery, is_guess: true, level: Cheap,
         evidence: "a store is expected to serve while no fault is in place",
         applies: |input| input.options.schedule.steady_for.is_none(),
@@ -157,6 +162,8 @@ const RULES: &[Rule] = &[
 pub(super) struct RuleInput<'a> {
     pub(super) options: &'a Options,
     pub(super) dialect: &'a Dialect,
+    /// Whether the dialect was detected, and not declared.
+    pub(super) is_detected: bool,
     pub(super) shape: &'a Shape,
     /// Returns whether the program passes an experiment. It is called only for those that a rule depends on.
     pub(super) experiment: &'a mut dyn FnMut(Experiment) -> bool,
@@ -224,6 +231,10 @@ impl RuleInput<'_> {
                     && !options.declines_disk_losses()
                     && shape.claim == shape.usual_claim()
                     && !shape.replica_monotonic
+            }
+            // A counter that decreases is not monotonic.
+            Decrements => {
+                self.is_detected && *self.dialect == Dialect::G_COUNTER && !shape.replica_monotonic
             }
             Recovery => options.recovers.is_none() && can_recover(shape),
             Isolation => {

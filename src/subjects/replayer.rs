@@ -104,6 +104,16 @@ impl Replayer {
         }
         plan.setup.assumes.retain(|guarantee| match guarantee {
             Guarantee::Isolation => true,
+            Guarantee::Decrements => {
+                let mut declared = self
+                    .profile
+                    .dialects
+                    .iter()
+                    .chain(&self.profile.only_dialect);
+                !declared.any(|named| {
+                    named.dialect == sibcheck_simulator::workloads::Dialect::PN_COUNTER
+                })
+            }
             Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
                 options.claim,

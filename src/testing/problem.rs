@@ -102,7 +102,7 @@ impl Problem {
     }
 }
 
-/// The calls of the builder that demand a guarantee and that decline it. Only `fuzz` guesses one that has none.
+/// The calls of the builder that demand a guarantee and that decline it. A Rust test guesses none that lacks them.
 fn settings_of(guarantee: Guarantee) -> Option<[String; 2]> {
     Some(match guarantee {
         Guarantee::Survives(fault) => {
@@ -112,6 +112,6 @@ fn settings_of(guarantee: Guarantee) -> Option<[String; 2]> {
         Guarantee::Isolation => ["STRICT_SERIALIZABLE", "READ_UNCOMMITTED"]
             .map(|level| format!(".isolation(Level::{level})")),
         Guarantee::Recovery => [true, false].map(|holds| format!(".recovers({holds})")),
-        Guarantee::ReplacedDisks => return None,
+        Guarantee::ReplacedDisks | Guarantee::Decrements => return None,
     })
 }

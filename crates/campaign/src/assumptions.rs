@@ -4,6 +4,7 @@ use sibcheck_checkers::Claim;
 use sibcheck_simulator::{
     plans::{Guarantee, Plan, weak_level_of},
     simulation::FaultName,
+    workloads::Dialect,
 };
 
 use super::{ObservedRun, Purpose, RunError, Subject, isolation};
@@ -70,6 +71,7 @@ impl Assumptions {
         let is_used = |guarantee: &Guarantee| {
             *guarantee == Guarantee::Quorum && plan.claim == Claim::Quorum
                 || *guarantee == Guarantee::Isolation && plan.lacks_isolation_level()
+                || *guarantee == Guarantee::Decrements && plan.program == Some(Dialect::PN_COUNTER)
                 || plan
                     .faults
                     .iter()
@@ -127,6 +129,10 @@ impl Assumptions {
     /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder
     /// one, which is no more certain.
     pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
+        let assumes_decrements = self.guarantees.contains(&Guarantee::Decrements)
+            && needs_decrements(subject, plan, observed);
+        self.guarantees
+            .retain(|guarantee| *guarantee != Guarantee::Decrements);
         let assumes_isolation =
             self.guarantees.contains(&Guarantee::Isolation) && isolation::narrow(plan, observed);
         self.guarantees
@@ -135,6 +141,8 @@ impl Assumptions {
         self.guarantees
             .retain(|guarantee| *guarantee != Guarantee::Recovery);
         self.narrow_plan(subject, plan, observed);
+        self.guarantees
+            .extend(assumes_decrements.then_some(Guarantee::Decrements));
         // Without the assumed faults, the run may violate a weaker level.
         if assumes_isolation && isolation::narrow(plan, observed) {
             self.guarantees.push(Guarantee::Isolation);
@@ -195,5 +203,29 @@ impl Assumptions {
                 self.guarantees.retain(|guarantee| !is_claim(guarantee));
             }
         }
+    }
+}
+
+/// Whether the plan of a counter passes if all its numbers are positive. Otherwise it gets those numbers.
+fn needs_decrements(subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) -> bool {
+    if plan.program != Some(Dialect::PN_COUNTER) {
+        return false;
+    }
+    let mut growing = Plan {
+        program: Some(Dialect::G_COUNTER),
+        violated: None,
+        ..plan.clone()
+    };
+    for value in &mut growing.values {
+        if let Some(number) = value.as_i64() {
+            *value = number.unsigned_abs().into();
+        }
+    }
+    match subject.run(&growing, Purpose::Repeat) {
+        Ok(run) if run.is_finding() && run.lacks_recovery() == observed.lacks_recovery() => {
+            (*plan, *observed) = (growing, run);
+            false
+        }
+        _ => true,
     }
 }

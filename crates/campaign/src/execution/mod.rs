@@ -184,6 +184,7 @@ impl Campaign {
     ) {
         let Schedule { request, state, .. } = &mut self.schedule;
         state.shape.claim = shape.claim;
+        state.shape.program.clone_from(&shape.program);
         request.replaces_disks = replaces_disks;
         if request.policy.plans_runs {
             state.shape.faults.clone_from(&shape.faults);

@@ -14,6 +14,7 @@ use sibcheck_simulator::{
         restarts::{AfterRestart, Aim, CrashPoint, Ending},
     },
     simulation::{Nanos, Outage},
+    workloads::Dialect,
 };
 
 use super::START_COST;
@@ -372,6 +373,7 @@ impl CrashSites {
 /// Whether a plan demands no more than some bounds do. A search withdraws the guesses that it has refuted.
 fn is_within(plan: &Plan, shape: &Shape) -> bool {
     plan.claim == shape.claim
+        && plan.program.as_ref().map(Dialect::model) == shape.program.as_ref().map(Dialect::model)
         && plan
             .faults
             .iter()

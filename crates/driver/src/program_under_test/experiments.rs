@@ -40,6 +40,8 @@ pub enum Experiment {
     Quorum,
     /// Does it hold while both halves of a partition get requests?
     QuorumInPartition,
+    /// Do all nodes of a counter show a subtraction, after they have agreed on an addition?
+    Decrement,
 }
 
 impl Experiment {
@@ -52,6 +54,7 @@ impl Experiment {
             Self::ReadsClock => "clock use",
             Self::Join => "membership support",
             Self::Quorum | Self::QuorumInPartition => "quorum overlap",
+            Self::Decrement => "support for negative additions",
         }
     }
 
@@ -59,7 +62,11 @@ impl Experiment {
     pub const fn is_about_storage(self) -> bool {
         !matches!(
             self,
-            Self::ReadsClock | Self::Join | Self::Quorum | Self::QuorumInPartition
+            Self::ReadsClock
+                | Self::Join
+                | Self::Quorum
+                | Self::QuorumInPartition
+                | Self::Decrement
         )
     }
 
@@ -73,7 +80,8 @@ impl Experiment {
             | Self::ReadsClock
             | Self::Join
             | Self::Quorum
-            | Self::QuorumInPartition => false,
+            | Self::QuorumInPartition
+            | Self::Decrement => false,
         }
     }
 
@@ -83,7 +91,7 @@ impl Experiment {
     ///
     /// When it did not get as far as an answer.
     pub fn run(self, subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-        let probe = |probe: fn(&mut Prober) -> bool| {
+        let probe = |probe: &dyn Fn(&mut Prober) -> bool| {
             let mut prober = Prober::new(
                 &subject.program,
                 &subject.setup,
@@ -122,7 +130,7 @@ impl Experiment {
             {
                 at_once(|node| FaultKind::Crash { node })
             }
-            Self::Kill => probe(Prober::survives_crashes),
+            Self::Kill => probe(&Prober::survives_crashes),
             Self::PowerLoss => at_once(power_loss),
             Self::DiskLosses => survives(subject, shape, 1, |sequence| {
                 for node in 0..shape.nodes {
@@ -133,7 +141,8 @@ impl Experiment {
                 }
             }),
             Self::ReadsClock => reads_clock(subject, shape),
-            Self::Join => probe(Prober::accepts_membership_changes),
+            Self::Join => probe(&Prober::accepts_membership_changes),
+            Self::Decrement => probe(&|prober| prober.subtracts(shape.period)),
             Self::Quorum => (0..CLAIM_RUNS).try_fold(true, |held, seed| {
                 Ok(held && holds(subject, &outrunning_plan(&quorum, seed))?)
             }),

@@ -68,7 +68,7 @@ impl ProgramUnderTest {
         number: u64,
         stats: &mut ProgramFacts,
     ) -> Result<ObservedRun, RunError> {
-        let schema = self.program.dialect.schema();
+        let schema = self.dialect_of(plan.program.as_ref()).schema();
         let run = |quiet_period, stats: &mut ProgramFacts| {
             let request = RunRequest {
                 plan,

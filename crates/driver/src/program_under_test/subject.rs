@@ -23,7 +23,11 @@ impl Planner for ProgramUnderTest {
             "upgrade-from",
             self.old_command_line.as_ref().filter(|_| has_upgrades),
         );
-        format!("{}{old}{}", self.command(), self.flags_of_run(seed, shape))
+        format!(
+            "{}{old}{}",
+            self.command(shape),
+            self.flags_of_run(seed, shape)
+        )
     }
 
     /// Leaves out the command line and all secrets, since plans are committed.
@@ -31,7 +35,7 @@ impl Planner for ProgramUnderTest {
         let flags = self.flags_of_run(seed, shape);
         secrets::masked(&format!(
             "sibcheck check --dialect {}{flags}",
-            self.dialect_name
+            self.dialect_name(shape.program.as_ref())
         ))
     }
 

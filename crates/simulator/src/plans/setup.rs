@@ -116,6 +116,8 @@ pub enum Guarantee {
     Survives(FaultName),
     /// It serves while no fault is in place: without faults, and once all have ended.
     Recovery,
+    /// It is a counter that can also decrease.
+    Decrements,
 }
 
 impl Guarantee {
@@ -132,6 +134,7 @@ impl fmt::Display for Guarantee {
             Self::Isolation => f.write_str("a level above read-uncommitted"),
             Self::ReplacedDisks => f.write_str("the fault disk-loss or old-disk"),
             Self::Recovery => f.write_str("the promise to recover and respond"),
+            Self::Decrements => f.write_str("negative additions"),
             Self::Survives(fault) => write!(f, "the fault {}", fault.name()),
         }
     }

@@ -319,6 +319,17 @@ impl Dialect {
         }
     }
 
+    /// The dialect `g-counter`.
+    pub const G_COUNTER: Self = Self::Collections(Model::GCounter);
+
+    /// The dialect `pn-counter`, which has the same messages.
+    pub const PN_COUNTER: Self = Self::Collections(Model::PnCounter);
+
+    /// Whether it is one of those two.
+    pub fn is_counter(&self) -> bool {
+        [Self::G_COUNTER, Self::PN_COUNTER].contains(self)
+    }
+
     /// Whether it is one of Maelstrom's workloads other than `lin-kv`, which The Store shares.
     pub fn is_maelstrom_workload(&self) -> bool {
         self.transactions().map_or(

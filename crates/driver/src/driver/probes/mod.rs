@@ -6,6 +6,7 @@
 
 mod broken;
 mod cluster;
+mod counters;
 mod detect;
 mod durability;
 mod error;
