@@ -4,6 +4,7 @@ mod as_maelstrom;
 mod conform;
 mod dialects;
 mod maelstrom_conventions;
+mod probes;
 mod quirks;
 mod requests;
 mod shims;

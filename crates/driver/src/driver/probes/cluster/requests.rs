@@ -18,7 +18,7 @@ pub(super) struct Requests {
     /// All clients count their `msg_id` together, so that it identifies a response without an envelope.
     last_msg_id: u64,
     /// The responses that have not been taken, by the id of their request.
-    responses: BTreeMap<u32, Arc<Body>>,
+    responses: BTreeMap<u32, Body>,
 }
 
 impl ProbeCluster {
@@ -52,10 +52,16 @@ impl ProbeCluster {
 
     /// Keeps the response in a message that has reached a client.
     pub(super) fn receive(&mut self, client: u32, message: Packet) {
-        if let Some(response) = self.cluster.nodes.take_response(client, message) {
-            let responses = &mut self.requests.responses;
-            responses.insert(response.request, response.body);
+        let Some(response) = self.cluster.nodes.take_response(client, message) else {
+            return;
+        };
+        let mut body = Arc::unwrap_or_clone(response.body);
+        // A run takes a response without a type for that of its request.
+        let kind = body.entry("type").or_insert(Json::Null);
+        if kind.as_str().is_none_or(str::is_empty) {
+            *kind = format!("{}_ok", self.nodes().requests[&response.request].kind).into();
         }
+        self.requests.responses.insert(response.request, body);
     }
 
     /// Whether the response to a request has arrived, and has not been taken.
@@ -65,8 +71,7 @@ impl ProbeCluster {
 
     /// Takes the body of the response to a request, if that has arrived.
     pub(in crate::driver::probes) fn take_response(&mut self, request: u32) -> Option<Body> {
-        let body = self.requests.responses.remove(&request)?;
-        Some(Arc::unwrap_or_clone(body))
+        self.requests.responses.remove(&request)
     }
 
     /// Runs the cluster until so many of these requests have a response, or for `timeout`. Later responses are still kept.
