@@ -125,6 +125,10 @@ fn what_must_not_be_there_is_not_there() {
                 "driver::converse",
             ],
         ),
+        (
+            "crates/driver/src/driver/probes",
+            &["Process::spawn", "Framer", "StdoutLine"],
+        ),
         ("fuzz/fuzz_targets", &["arbitrary", "proptest", "assert"]),
     ];
     for (folder, words) in forbidden {
