@@ -207,6 +207,14 @@ pub(super) fn add_figures(
         }),
     };
     add_vocabulary(checked, prepared);
+    // A counter keeps the name of its dialect if it gets negative numbers as a guess.
+    let has_decrements = *subject.dialect() == Dialect::G_COUNTER
+        && checked.shape.program == Some(Dialect::PN_COUNTER)
+        && !checked.basis.is_of_kept_plan;
+    if has_decrements && checked.proof.is_none() {
+        let row = RowState::Passed.row("negative additions", "every node subtracted in a probe");
+        checked.basis.vocabulary.push(row);
+    }
     let tolerated = subject.tolerated().into_iter();
     checked.basis.profile =
         (program.has_file || program.selector.no_profile).then(|| program.selector.to_string());
@@ -252,6 +260,7 @@ pub(super) fn add_figures(
             .shape
             .program
             .as_ref()
+            .filter(|_| !has_decrements)
             .unwrap_or(subject.dialect())
             .clone(),
         time: state.shape.time,
