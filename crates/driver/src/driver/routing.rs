@@ -144,6 +144,9 @@ impl External {
 
     /// Ends the run because of a message storm, or of timers in lockstep that cannot be told from one.
     pub(super) fn end_storm(&mut self, node: u32) {
+        if !self.members[node as usize].initialised && self.requests.is_empty() {
+            return self.fail_init_timeout(node);
+        }
         if self.time.is_lockstep() && self.storm.have_timers_gone_on() {
             self.shortfalls.insert(Shortfall::Backlog);
             return;
