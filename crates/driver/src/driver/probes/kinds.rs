@@ -223,7 +223,9 @@ impl<W: Workload> KindProbe<'_, '_, W> {
 
     /// Writes and reads some keys or values, and returns what went wrong.
     fn round_trips(&mut self, table: Table, shapes: &[Json]) -> Result<Option<Problem>, String> {
-        if self.watch.elapsed() > TIME_LIMIT || !(self.should_continue)() {
+        let cluster = self.prober.cluster.as_ref();
+        let limit = cluster.map_or(TIME_LIMIT, |cluster| cluster.extended(TIME_LIMIT));
+        if self.watch.elapsed() > limit || !(self.should_continue)() {
             return Err(OUT_OF_TIME.to_owned());
         }
         self.connect()?;

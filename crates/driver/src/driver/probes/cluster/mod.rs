@@ -209,8 +209,13 @@ impl ProbeCluster {
 
     /// Whether the current probe has taken less real time than this, apart from what a busy machine has cost it.
     pub(super) fn is_within(&self, limit: Duration) -> bool {
+        self.began.elapsed() <= self.extended(limit)
+    }
+
+    /// A limit of real time, with what a busy machine has cost the nodes.
+    pub(super) fn extended(&self, limit: Duration) -> Duration {
         let extra = self.processes().map(|process| process.extension(limit));
-        self.began.elapsed() <= (limit + extra.sum()).min(MAX_PROBE_TIME)
+        (limit + extra.sum()).min(MAX_PROBE_TIME)
     }
 
     fn positions(&self) -> impl Iterator<Item = u32> + Clone + use<> {
