@@ -231,7 +231,7 @@ fn the_first_run_is_saved_as_it_was_checked() {
     let options = "--dialect lin-kv --leave-out all,cas --nodes 1 --faults none --seed 1 --runs 1 --ops 20 --time real";
     let starts = |flag: &str| {
         let line = format!(
-            "rm -f starts; sibcheck check --bin \"python3 -S storage.py Memory $PWD/starts\" {options} --results out {flag}"
+            "rm -f starts; sibcheck check --bin \"python3 -S storage.py Memory $PWD/starts\" {options} --writable . --results out {flag}"
         );
         run_script(&folder, &line).expect(0, &[]);
         fs::read_to_string(folder.join("starts"))

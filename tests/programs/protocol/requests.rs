@@ -56,7 +56,7 @@ fn every_request_has_the_fields_of_its_description() {
         let folder = empty_folder(&format!("requests-{name}"));
         let log = folder.join("requests");
         let bin = format!("sh -c \"tee -a {} | {}\"", log.display(), node_for(name));
-        let options = "--nodes 1 --faults none --time lockstep --leave-out all --jobs 1 --seed 4 --runs 2 --ops 100 --shrink-for 0s";
+        let options = "--nodes 1 --faults none --time lockstep --leave-out all --jobs 1 --seed 4 --runs 2 --ops 100 --shrink-for 0s --writable .";
         let output = run_line(
             &folder,
             &format!("check --bin '{bin}' --dialect {name} {options}"),

@@ -91,16 +91,12 @@ fn heartbeats_are_reordered() {
 }
 
 #[test]
-fn a_write_after_a_restart_has_not_survived_it() {
+fn a_refused_write_has_not_survived_a_restart() {
     if !have("python3") {
         return;
     }
     let folder = empty_folder("directed-restart");
-    let starts = folder.join("starts");
-    let argv = python(
-        &format!("{TEST_NODES}/storage.py"),
-        &["HasNoLeaderInSecondStart", &starts.to_string_lossy()],
-    );
+    let argv = python(&format!("{TEST_NODES}/storage.py"), &["HasNoLeader"]);
     let subject = ProgramUnderTest::new(Program::new(argv, Dialect::LinKv, folder));
     let result = Experiment::Restart.run(&subject, &Shape::of_program(Dialect::LinKv, 1));
     assert_eq!(result, Err(Inconclusive::Unavailable));

@@ -64,7 +64,8 @@ fn a_broken_broadcast_is_reached_before_other_dialects_and_probes() {
     let Some(folder) = first_runs_project("order") else {
         return;
     };
-    let output = check_class(&folder, "Workloads", "--seed 1 --jobs 1").expect(
+    fs::write(folder.join("starts"), "").unwrap();
+    let output = check_class(&folder, "Workloads", "--seed 1 --jobs 1 --writable starts").expect(
         1,
         &["small runs", "30 operations", "not tested other dialects"],
     );
