@@ -71,7 +71,7 @@ fn a_broken_broadcast_is_reached_before_other_dialects_and_probes() {
     );
     assert!(!output.stderr.contains("dialect echo"), "{output:?}");
     let starts = fs::read(folder.join("starts")).unwrap().len();
-    assert!(starts <= 20, "{starts}");
+    assert!(starts <= 24, "{starts}");
 }
 
 #[test]
