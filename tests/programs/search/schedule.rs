@@ -195,7 +195,7 @@ fn the_account_has_every_start_of_a_program() {
     );
     let passed = report(
         &folder,
-        &format!("sibcheck check {bin} {REGISTER} --runs 2"),
+        &format!("sibcheck check {bin} {REGISTER} --runs 2 --writable ."),
         0,
     );
     let runs = passed["work"]

@@ -63,8 +63,7 @@ fn only_one_run_waits_for_nodes_that_spin_after_their_input() {
     }
     let folder = empty_folder("stalls-spins");
     let marks = folder.join("marks");
-    let flags =
-        "--dialect echo --nodes 2 --time virtual --leave-out all --faults none --runs 3 --jobs 1";
+    let flags = "--dialect echo --nodes 2 --time virtual --leave-out all --faults none --runs 3 --jobs 1 --writable .";
     let report = check_as_json(
         &folder,
         &format!("SpinsAtEnd {}", marks.display()),

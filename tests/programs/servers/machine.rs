@@ -222,7 +222,7 @@ fn an_interrupted_keep_leaves_no_temporary_folder() {
     };
     fs::write(
         folder.join("interrupt"),
-        "kill -TERM $(cat $TMPDIR/../pid); sleep 1",
+        "kill -TERM $(cat $(dirname $0)/pid); sleep 1",
     )
     .unwrap();
     let script = format!(

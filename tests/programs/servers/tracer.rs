@@ -54,7 +54,9 @@ fn the_oracle_reports_a_wakeup_from_outside() {
     let Some(folder) = build("oracle") else {
         return;
     };
-    let check = format!(r#"SIBCHECK_TRACER_ORACLE=1 {CHECK} --nodes 2 --bin "./node '$PWD/fifo'""#);
+    let check = format!(
+        r#"SIBCHECK_TRACER_ORACLE=1 {CHECK} --nodes 2 --writable . --bin "./node '$PWD/fifo'""#
+    );
     run_script(&folder, &check).expect(5, &["missed a wake-up"]);
 }
 
