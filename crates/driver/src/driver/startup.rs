@@ -194,7 +194,7 @@ impl External {
         loop {
             for node in nodes.clone() {
                 // A node that is slow to start asks for more time.
-                while self.members[node as usize].needs_settling {
+                while self.members[node as usize].needs_settling && self.failure.is_none() {
                     self.with_outbox(node, |this, out| this.end_burst(node, out));
                 }
             }
