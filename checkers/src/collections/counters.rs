@@ -279,7 +279,10 @@ fn wrong_sum(
         let adds = adds.iter().map(|(op, ..)| *op);
         adds.chain([read]).collect::<Vec<OpId>>()
     };
-    if bounds[0] == bounds[1] {
+    // Among many numbers of both signs, one that equals the difference is a coincidence.
+    let may_be_one =
+        adds.len() <= MAX_ADDS_IN_PROOF || adds.iter().all(|(.., number)| *number >= 0);
+    if bounds[0] == bounds[1] && may_be_one {
         let off = sum - bounds[0];
         // The sum can be checked by hand if there are few numbers.
         let evidence = |write| {

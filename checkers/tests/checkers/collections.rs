@@ -378,6 +378,14 @@ fn what_maelstrom_does_not_demand_is_promised_by_stronger_claims_only() {
 }
 
 #[test]
+fn a_wrong_sum_of_many_signed_numbers_blames_no_single_one() {
+    let adds = [5, -2, -4, 1, -6, 3, -2].map(|number| format!("1-2 n1 add {number}\n"));
+    let clamped = history(Model::PnCounter, &(adds.concat() + "3-4 n1 final read = 0"));
+    let verdict = check(&clamped, Claim::Eventual.into()).unwrap();
+    assert_eq!(verdict.violations[0].evidence.len(), adds.len() + 1);
+}
+
+#[test]
 fn what_was_not_exercised_is_unknown() {
     for (model, text) in [
         (Model::Echo, ""),
