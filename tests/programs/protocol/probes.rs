@@ -117,6 +117,11 @@ fn a_counter_gets_negative_numbers_only_if_all_its_nodes_subtract() {
         let output = check_counter(&folder, kind, &format!("{flags} --save-first"));
         let output = output.expect(0, &[]);
         assert!(!output.stdout.contains("died"), "{output:?}");
+        assert_eq!(
+            output.stdout.contains("negative additions"),
+            *subtracts,
+            "{output:?}"
+        );
         let negative = "grep -r '\"delta\":-' sibcheck-results";
         support::run_script(&folder, negative).expect((!subtracts).into(), &[]);
     });

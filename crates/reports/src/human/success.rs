@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use sibcheck_base::outside::Outside;
 use sibcheck_results::{
-    ProgramFigures, Report, SubjectResult,
+    ProgramFigures, Report, RowState, SubjectResult,
     caveats::{RANDOM_ADDRESSES, weaknesses},
 };
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
@@ -45,6 +45,10 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         }
         if let (Some(_), passed @ 1..) = (&result.program, result.tally.short_scenarios) {
             add("passed", &count(passed, "short scenario"))?;
+        }
+        let vocabulary = result.basis.vocabulary.iter();
+        for passed in vocabulary.filter(|row| row.state == RowState::Passed) {
+            add("passed", &passed.name)?;
         }
         if !result.limits.are_none() || result.shape.conditions.rate.is_some() {
             write_efficiency(result, &mut add)?;
