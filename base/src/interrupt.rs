@@ -139,6 +139,25 @@ impl Grace {
     }
 }
 
+/// Whether [`until_ending`] has cut a sequence short.
+static HAS_CUT: AtomicBool = AtomicBool::new(false);
+
+/// Ends a long sequence, such as the events of a trace, when its [`Grace`] is over or an earlier one was cut.
+pub fn until_ending<T>(items: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    let mut grace = Grace::default();
+    items.into_iter().take_while(move |_| {
+        if grace.is_over() {
+            HAS_CUT.store(true, Ordering::Relaxed);
+        }
+        !has_cut()
+    })
+}
+
+/// Whether what was made with [`until_ending`] may be incomplete.
+pub fn has_cut() -> bool {
+    HAS_CUT.load(Ordering::Relaxed)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -171,23 +190,4 @@ mod tests {
             assert!(interrupt.is_raised());
         });
     }
-}
-
-/// Whether [`until_ending`] has cut a sequence short.
-static HAS_CUT: AtomicBool = AtomicBool::new(false);
-
-/// Ends a long sequence, such as the events of a trace, when its [`Grace`] is over or an earlier one was cut.
-pub fn until_ending<T>(items: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
-    let mut grace = Grace::default();
-    items.into_iter().take_while(move |_| {
-        if grace.is_over() {
-            HAS_CUT.store(true, Ordering::Relaxed);
-        }
-        !has_cut()
-    })
-}
-
-/// Whether what was made with [`until_ending`] may be incomplete.
-pub fn has_cut() -> bool {
-    HAS_CUT.load(Ordering::Relaxed)
 }

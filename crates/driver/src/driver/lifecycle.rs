@@ -400,7 +400,7 @@ impl External {
             };
             let result = process.collect(&mut lines).map(|()| Idle::Reached);
             self.as_own_output(node, |this| {
-                this.handle_output(node, &lines, result, &mut out)
+                this.handle_output(node, &lines, result, &mut out);
             });
             all.extend(out.drain(..).map(|output| (node, output)));
             lines.clear();

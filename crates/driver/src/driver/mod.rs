@@ -138,7 +138,6 @@ struct SentRequest {
 }
 
 /// The nodes of one run or probe.
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct External {
     program: Program,
     tolerated: Arc<ProtocolObservations>,

@@ -116,7 +116,7 @@ impl Experiment {
             (1..=2).try_fold(true, |held, writes| {
                 Ok(held
                     && survives(subject, shape, writes, |sequence| {
-                        restart(sequence, 0..shape.nodes, fault)
+                        restart(sequence, 0..shape.nodes, fault);
                     })?)
             })
         };

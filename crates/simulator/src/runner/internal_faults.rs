@@ -168,7 +168,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         for event in events {
             match event {
                 FaultEvent::ActionRequested => {
-                    self.cluster.simulation.note_strike(self.internal.action)
+                    self.cluster.simulation.note_strike(self.internal.action);
                 }
                 FaultEvent::Flipped => self
                     .cluster
