@@ -211,7 +211,7 @@ pub(super) fn add_figures(
     let has_decrements = *subject.dialect() == Dialect::G_COUNTER
         && checked.shape.program == Some(Dialect::PN_COUNTER)
         && !checked.basis.is_of_kept_plan;
-    if has_decrements && checked.proof.is_none() {
+    if has_decrements && checked.proof.is_none() && checked.tally.writes.ok > 0 {
         let row = RowState::Passed.row("negative additions", "every node subtracted in a probe");
         checked.basis.vocabulary.push(row);
     }
