@@ -1,6 +1,6 @@
 //! Makes the messages of clients, and takes the responses to them.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::json;
 
@@ -87,10 +87,17 @@ impl External {
     /// Stops awaiting a request, so that a response without `in_reply_to` belongs to the next one of its client.
     pub(super) fn abandon_request(&mut self, request: u32) {
         if let Some(sent) = self.requests.get_mut(&request) {
-            sent.abandoned = true;
-            if let Some(in_flight) = self.in_flight.get_mut(&sent.client) {
-                in_flight.retain(|id| *id != request);
-            }
+            sent.abandon(request, &mut self.in_flight);
+        }
+    }
+}
+
+impl SentRequest {
+    /// Marks the request with this id as no longer awaited, and removes it from the in-flight requests of its client.
+    pub(super) fn abandon(&mut self, id: u32, in_flight: &mut BTreeMap<u32, Vec<u32>>) {
+        self.abandoned = true;
+        if let Some(requests) = in_flight.get_mut(&self.client) {
+            requests.retain(|other| *other != id);
         }
     }
 }

@@ -522,10 +522,7 @@ impl External {
         self.members[node as usize].burst.clear();
         for (request, sent) in &mut self.requests {
             if sent.node == Some(node) {
-                sent.abandoned = true;
-                if let Some(in_flight) = self.in_flight.get_mut(&sent.client) {
-                    in_flight.retain(|id| id != request);
-                }
+                sent.abandon(*request, &mut self.in_flight);
             }
         }
     }
