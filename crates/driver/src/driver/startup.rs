@@ -193,7 +193,7 @@ impl External {
         let mut relays = 0;
         loop {
             for node in nodes.clone() {
-                // A node that is slow to start asks for more time.
+                // A node that is still busy with its start is awaited again, until its startup timeout.
                 while self.members[node as usize].needs_settling && self.failure.is_none() {
                     self.with_outbox(node, |this, out| this.end_burst(node, out));
                 }

@@ -81,7 +81,7 @@ pub struct Prober {
     /// A death at a start that did not repeat. All later probes fail with it, so that no other attempt excuses it.
     sporadic_death: Option<NodeFailure>,
     cluster: Option<ProbeCluster>,
-    /// Whether no message names the files of its clusters, so that they are removed with it.
+    /// Whether the files of its clusters are removed when it is dropped, even after a failure.
     discards_files: bool,
     /// The CPU to which the cluster is pinned.
     cpu: Option<usize>,

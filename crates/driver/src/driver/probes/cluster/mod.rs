@@ -1,7 +1,7 @@
 //! A probe cluster: a [`Cluster`] that gets single requests instead of a plan.
 //!
-//! Its nodes are started, fed and read as in a run, and it waits as long for a response as a run without faults. If the program
-//! allows it, its clock is simulated, so an election takes no real time.
+//! Its nodes are started, fed and read as in a run, and its clock is simulated if the program allows that. It then waits
+//! as long for a response as a run without faults, and an election takes no real time.
 
 mod logs;
 mod requests;
@@ -89,8 +89,8 @@ fn empty_plan(program: &Program, nodes: u32, is_simulated: bool) -> Plan {
 }
 
 impl ProbeCluster {
-    /// Starts a cluster with its files below `folder`, and waits until its nodes are ready. Its messages get an `id` if they
-    /// `need_ids`, whatever the dialect.
+    /// Starts a cluster with its files below `folder`, and waits until its nodes are ready. With `needs_ids`, its messages
+    /// get an `id` in any dialect.
     pub(super) fn start(
         program: &Program,
         setup: &Setup,
@@ -111,7 +111,7 @@ impl ProbeCluster {
         nodes.use_machine(&machine, &plan, true);
         nodes.ids = MessageIds::new(&program.dialect, needs_ids);
         if let Some(time) = nodes.time.simulated_mut() {
-            // The measured times depend on these, and name the folders of saved plan pools.
+            // Other random streams would give other measured times, and those times name the folders of saved plan pools.
             time.streams = (0..size.into()).collect();
         }
         if setup.has_namespaces() {
