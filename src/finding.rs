@@ -8,7 +8,12 @@ use sibcheck_campaign::{
 };
 use sibcheck_reports::{kept_by_both, timeline};
 use sibcheck_results::Proof;
-use sibcheck_simulator::{facts::Fact, plans::ShrinkResult};
+use sibcheck_simulator::{
+    durations,
+    facts::Fact,
+    plans::ShrinkResult,
+    runner::{FailedWait, WaitEnd},
+};
 
 use crate::observer::{Observer, SavedRun, SavedRuns};
 
@@ -166,6 +171,7 @@ fn notes(
     of_shrinking: Vec<String>,
 ) -> Vec<String> {
     let mut notes = timeline::notes(&*observed.run.history, &observed.trace);
+    notes.extend(observed.failed_wait().map(note_on_wait));
     notes.extend(of_shrinking);
     #[cfg(feature = "programs")]
     if observed.is_violation() {
@@ -179,4 +185,16 @@ fn notes(
     }
     notes.extend(kept_by_both(&*first.run.history, &*observed.run.history));
     notes
+}
+
+/// Says how long the nodes had before they were accused, and how they get more time.
+pub(crate) fn note_on_wait(FailedWait { span, end }: FailedWait) -> String {
+    let span = durations::format(Duration::from_secs(Duration::from(span).as_secs().max(1)));
+    let why = match end {
+        WaitEnd::Cost => ", after which their timers and messages had cost too much",
+        WaitEnd::Limit | WaitEnd::SingleRound => "",
+    };
+    format!(
+        "the nodes had {span} without faults to catch up{why}; if they may need longer, pass --converges-within"
+    )
 }

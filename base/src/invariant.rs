@@ -163,6 +163,20 @@ impl Invariant {
     /// and get an answer (`calls`).
     pub const OF_SIBLINGS: [Self; Self::Linearizability as usize + 1] = variants();
 
+    /// Whether the final reads of nodes that still lag can seem to violate it.
+    pub const fn needs_convergence(self) -> bool {
+        matches!(
+            self,
+            Self::CommittedOffsets
+                | Self::ContextCovers
+                | Self::Convergence
+                | Self::ExactSum
+                | Self::NoLostUpdate
+                | Self::NoResurrection
+                | Self::SiblingPreservation
+        )
+    }
+
     /// True for invariants about clocks, dots and contexts, as opposed to the values that clients
     /// get.
     pub const fn is_of_clocks(self) -> bool {

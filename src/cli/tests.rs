@@ -32,7 +32,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("replica-monotonic", &["", "false"]), ("strict", &["true", "false"]), ("time", &["auto", "virtual"]),
     ("period", &["none", "1500ms"]), ("recovery", &["none", "2s 1ms"]), ("needs-quorum", &["", "false"]),
     ("response-timeout-ms", &["50"]), ("network", &["simulated", "namespaces"]), ("localhost-ports", &["5001,5002"]),
-    ("max-down", &["1"]), ("upgrade-from", &["./old --fast"]), ("startup-timeout", &["90s"]), ("date", &["2030-01-31", "2030-01-31T12:00:01Z"]),
+    ("max-down", &["1"]), ("converges-within", &["30m"]), ("upgrade-from", &["./old --fast"]), ("startup-timeout", &["90s"]), ("date", &["2030-01-31", "2030-01-31T12:00:01Z"]),
     ("env", &["A=b c,HOME", ","]), ("writable", &["a b,c"]), ("node-names", &["n0", "n1", "node", "x1,y2,z3"]),
     ("ops", &["30"]), ("clients", &["5"]), ("keys", &["2"]), ("groups", &["2"]),
     ("leave-out", &["none", "all,cas", "long-texts"]), ("max-txn-length", &["2"]),

@@ -20,7 +20,7 @@ use sibcheck_simulator::plans::{InvariantName, Time};
 use super::{Checked, ReplayCase, Worker, scenario, subject::SavedSubject};
 use crate::{
     corpus::{compare, plain_result},
-    finding::FindingHandler,
+    finding::{FindingHandler, note_on_wait},
     observer::SavedRuns,
     subjects::{
         kept::{PLAN_FILE, read_original, read_plan},
@@ -114,6 +114,9 @@ impl Worker<'_> {
         self.has_passed_under_other_rules |=
             kept.plan.setup.had_other_rules && kept.plan.expect.is_none() && !has_failed;
         let observed = &run.observed;
+        if let Some(wait) = observed.failed_wait().filter(|_| self.recorder.is_single) {
+            self.observer.note(&note_on_wait(wait));
+        }
         // A variation is a new finding, and is saved as one.
         let which = match &run.variant {
             Some(variant) if kept.known.is_none() => {

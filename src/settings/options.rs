@@ -120,6 +120,7 @@ impl Options {
             writable: self.writable.clone(),
             schedule: self.schedule,
             max_down: self.max_down,
+            converges_within: self.converges_within,
             network: self.has_namespaces().then(|| self.network()),
             log_never: self.log_never.clone(),
             log_agree: self.log_agree.clone(),
@@ -238,6 +239,7 @@ impl Options {
     pub(crate) fn override_setup(&self, setup: &mut Setup) {
         setup.network = self.network.unwrap_or(setup.network);
         setup.max_down = self.max_down.or(setup.max_down);
+        setup.converges_within_ns = self.converges_within.or(setup.converges_within_ns);
         if let Some(ports) = &self.localhost_ports {
             setup.localhost_ports = ports.clone();
         }

@@ -2,6 +2,7 @@
 
 use std::{num::NonZeroU32, path::PathBuf, time::Duration};
 
+use sibcheck_base::time::Nanos;
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::driver::NodeNames;
 use sibcheck_simulator::{
@@ -46,6 +47,7 @@ pub(crate) struct Options {
     pub(crate) recovers: Option<bool>,
     pub(crate) upgrade_from: Option<String>,
     pub(crate) max_down: Option<NonZeroU32>,
+    pub(crate) converges_within: Option<Nanos>,
     pub(crate) strict: Option<bool>,
     pub(crate) log_never: Option<Vec<LogPattern>>,
     pub(crate) log_agree: Option<Vec<LogPattern>>,
@@ -316,6 +318,10 @@ pub(crate) static ROWS: &[Row] = &[
     Row::new("recovers", Form::Boolean, "BOOL", field!(recovers, parsed))
         .help(REQUIREMENTS, "Declare that the store serves while no fault is in place, or with =false do not test that [default: \
             tested; for a program a failure is conditional]"),
+    Row::new("converges-within", Form::Text, "TIME", field!(converges_within, values::wait, time))
+        .scope(Scope::Replay).of_programs()
+        .help(REQUIREMENTS, "Declare how long the nodes may take to agree once all faults have ended, as in 30m [default: \
+            10m in virtual time, or less if waiting is costly]"),
     Row::new("log-never", Form::Repeated, "PATTERN", patterns!(log_never, LogRule::Never))
         .scope(Scope::Replay).of_programs()
         .help(REQUIREMENTS, "Report a violation if a line of a node's stderr matches this regular expression, as in 'panicked at'. May \

@@ -186,6 +186,15 @@ pub(crate) fn span(given: &str) -> Result<Nanos, String> {
     )
 }
 
+/// Parses the time for which healed nodes are awaited.
+pub(crate) fn wait(given: &str) -> Result<Nanos, String> {
+    time_within(
+        given,
+        [1_000, 86_400_000].map(Nanos::from_millis),
+        "1s to 24h",
+    )
+}
+
 fn time_within(given: &str, [min, max]: [Nanos; 2], range: &str) -> Result<Nanos, String> {
     let time = Nanos(nanos(duration(given)?));
     (min..=max)

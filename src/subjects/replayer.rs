@@ -84,6 +84,8 @@ impl Replayer {
             self.warn_of_missing(variables, observer);
         }
         plan.setup.max_down = options.max_down.or(plan.setup.max_down);
+        plan.setup.converges_within_ns =
+            options.converges_within.or(plan.setup.converges_within_ns);
         plan.setup.add_log_patterns(options.log_patterns());
         let falls_back_to_real_time =
             plan.time == Time::Virtual && falls_back_to_real_time(flags, observer);

@@ -100,6 +100,7 @@ pub struct Check {
     added_faults: Vec<FaultName>,
     declined_faults: Vec<FaultName>,
     recovers: Option<bool>,
+    converges_within: Option<Duration>,
     leave_out: Option<String>,
     writable: Vec<PathBuf>,
     claim: Option<Claim>,
@@ -307,9 +308,13 @@ impl Check {
     }
 
     fn refuse_settings_of_programs(&self) -> Result<(), Problem> {
-        if self.recovers.is_some() || self.leave_out.is_some() || !self.writable.is_empty() {
+        if self.recovers.is_some()
+            || self.converges_within.is_some()
+            || self.leave_out.is_some()
+            || !self.writable.is_empty()
+        {
             return Err(Problem::unknown(
-                "recovers, leave_out and writable apply only to programs",
+                "recovers, converges_within, leave_out and writable apply only to programs",
             ));
         }
         self.log_patterns.first().map_or(Ok(()), |(rule, _)| {

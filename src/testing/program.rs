@@ -1,8 +1,12 @@
 //! Checks of programs from a Rust test.
 
-use std::path::PathBuf;
+use std::{path::PathBuf, time::Duration};
 
-use sibcheck_base::{secrets, temporary::Temporary};
+use sibcheck_base::{
+    secrets,
+    temporary::Temporary,
+    time::{Nanos, nanos},
+};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_simulator::plans::{LogPattern, LogRule};
@@ -51,6 +55,13 @@ impl Check {
         self
     }
 
+    /// Declares how long the nodes of a program may take to agree once all faults have ended, as `--converges-within` does.
+    #[must_use]
+    pub fn converges_within(mut self, time: Duration) -> Self {
+        self.converges_within = Some(time);
+        self
+    }
+
     /// The kinds of keys, values and requests that a program does not get, as `--leave-out` names them: `"all,cas"`. Unless
     /// they are given, a probe finds those that the program does not support.
     #[must_use]
@@ -80,6 +91,7 @@ impl Check {
                 .map(ClaimOrLevel::Level)
                 .or(self.claim.map(ClaimOrLevel::Claim)),
             recovers: self.recovers,
+            converges_within: self.converges_within.map(|time| Nanos(nanos(time))),
             writable: Some(self.writable.clone()),
             log_never: self.patterns_of(LogRule::Never)?,
             log_agree: self.patterns_of(LogRule::Agree)?,

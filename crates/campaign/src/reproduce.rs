@@ -34,6 +34,12 @@ const MIN_SHRINK_TIME: Duration = Duration::from_secs(5);
 /// The number of times that a failing plan is replayed to see whether it always fails.
 const REPLAYS: u32 = 5;
 
+/// How often a plan that has failed after short waits is run with the long wait, until it fails again.
+const CONFIRMATIONS: u32 = 2;
+
+/// How often a plan is shrunk at most. If the smallest plan was only late, the next pass waits as long as that has needed.
+const MAX_SHRINK_PASSES: u32 = 2;
+
 /// The time limit for replaying the failure of a node, which is replayed at least once.
 const MAX_REPLAY_TIME: Duration = Duration::from_secs(2);
 
@@ -188,6 +194,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         breaches: Vec::new(),
         error: None,
         needs_more_time: false,
+        purpose: Purpose::Repeat,
     };
     if subject.capabilities().is_deterministic {
         let (shrunk, _) = reproducer.shrink((plan, observed), shrink_for, progress);
@@ -209,6 +216,9 @@ pub fn reproduce_and_shrink<S: Subject>(
     }
     // No run may take longer than the time left for its phase.
     let limit = shrink_for.unwrap_or(MAX_SHRINK_TIME);
+    if plan.time == Time::Virtual && observed.failed_wait().is_some() {
+        reproducer.purpose = Purpose::Shrink;
+    }
     // If the finding does not occur again, shrinking would only waste time.
     let mut runs = 0;
     let watch = Stopwatch::start();
@@ -243,20 +253,39 @@ pub fn reproduce_and_shrink<S: Subject>(
         .map_or((plan, observed), |(plan, observed)| (plan, observed));
     let min_time = limit.min(MIN_SHRINK_TIME);
     let left = limit.saturating_sub(watch.elapsed()).max(min_time);
-    let (shrunk, smallest) = interrupt.within(left, || {
-        reproducer.shrink((plan, observed), shrink_for, progress)
-    });
-    let (reproduction, repeats) = interrupt.within(min_time.max(limit / 4), || {
-        reproducer.replay(&shrunk.plan, Duration::MAX)
-    });
+    let mut tries = u64::from(cut.is_some());
+    let (mut smallest, mut repeats) = (None, None);
+    for _ in 0..MAX_SHRINK_PASSES {
+        let (shrunk, tried) = interrupt.within(left, || {
+            reproducer.shrink((plan, observed), shrink_for, progress)
+        });
+        tries += shrunk.tries;
+        let replayed;
+        (replayed, repeats) = interrupt.within(min_time.max(limit / 4), || {
+            reproducer.replay(&shrunk.plan, Duration::MAX)
+        });
+        if reproducer.purpose == Purpose::Repeat {
+            smallest = replayed.map(|run| (shrunk.plan, run)).or(tried);
+            break;
+        }
+        let confirmed =
+            (0..CONFIRMATIONS).find_map(|_| reproducer.run_for(&shrunk.plan, Purpose::Repeat));
+        smallest = confirmed.map(|run| (shrunk.plan, run));
+        if smallest.is_some() || interrupt.is_raised() {
+            break;
+        }
+        repeats = None;
+    }
+    let has_full_waits = reproducer.purpose == Purpose::Repeat;
+    let mut notes = reproducer.notes();
+    if !has_full_waits && smallest.is_none() && !interrupt.is_raised() {
+        notes.push("not shrunk: the smaller plans passed after a longer wait".to_owned());
+    }
     Reproduction {
-        tries: shrunk.tries + u64::from(cut.is_some()),
-        smallest: reproduction
-            .map(|reproduction| (shrunk.plan, reproduction))
-            .or(smallest)
-            .or(cut),
+        tries,
+        smallest: smallest.or(cut.filter(|_| has_full_waits)),
         repeats,
-        notes: reproducer.notes(),
+        notes,
     }
 }
 
@@ -304,6 +333,8 @@ struct Reproducer<'a, S> {
     error: Option<RunError>,
     /// Whether shrinking reached its time limit while the plan was still large.
     needs_more_time: bool,
+    /// The purpose of its replays. If they would each end with a long wait, they have a short one, and are confirmed once.
+    purpose: Purpose,
 }
 
 impl<S: Subject> Reproducer<'_, S> {
@@ -330,13 +361,15 @@ impl<S: Subject> Reproducer<'_, S> {
 
     /// Runs a plan, and returns the run if it reproduces the finding.
     fn run(&mut self, plan: &Plan) -> Option<ObservedRun> {
+        self.run_for(plan, self.purpose)
+    }
+
+    /// Like [`Reproducer::run`], for any purpose.
+    fn run_for(&mut self, plan: &Plan, purpose: Purpose) -> Option<ObservedRun> {
         if self.interrupt.is_raised() {
             return None;
         }
-        match self
-            .subject
-            .run(&self.finding.named_in(plan), Purpose::Repeat)
-        {
+        match self.subject.run(&self.finding.named_in(plan), purpose) {
             Ok(replayed) if self.finding.occurs_in(&replayed) => return Some(replayed),
             Ok(replayed) => {
                 let breach = replayed.breach?;
@@ -444,6 +477,8 @@ impl<S: Subject> Reproducer<'_, S> {
             && shrunk.tries > 0
             && shrunk.plan.operations() > MAX_READABLE_OPERATIONS;
         subject.end_of_shrinking();
+        // A run with a short wait proves nothing about nodes that may be late.
+        let smallest = smallest.filter(|(_, run)| run.failed_wait().is_none());
         (shrunk, smallest)
     }
 }

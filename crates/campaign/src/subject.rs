@@ -4,7 +4,7 @@ use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, Setup, Time},
-    runner::{Behaviours, Stall},
+    runner::{Behaviours, FailedWait, Stall},
     trace::TraceEvent,
 };
 
@@ -154,8 +154,8 @@ pub struct RunStatistics {
 pub enum Purpose {
     /// To look for findings. They get a trace, and the folders of failed nodes are kept.
     Search,
-    /// To see whether a smaller plan reproduces the finding. It waits less for replicas to converge, so they may differ
-    /// although gossip would still have reached them.
+    /// To see whether a smaller plan reproduces the finding. It waits only as long as earlier runs have needed, so replicas
+    /// may differ although gossip would still have reached them.
     Shrink,
     /// To replay one plan. Its trace and logs are always kept.
     Repeat,
@@ -261,6 +261,17 @@ impl ObservedRun {
         // That step may have caused a line that was logged at the exit.
         let is_logged_later = self.log_violation().is_some() && record.facts.has(Fact::Recovered);
         record.ends_in_recovery || self.lacks_recovery() || is_logged_later
+    }
+
+    /// The wait after which it has failed, if a longer one might have helped.
+    pub fn failed_wait(&self) -> Option<FailedWait> {
+        let violations = self.run.history.violations();
+        let lags = violations
+            .iter()
+            .any(|each| each.invariant.needs_convergence());
+        let is_silent = self.node_failure().map(NodeFailure::kind) == Some(FailureKind::Silence);
+        let wait = self.run.record.failed_wait;
+        wait.filter(|_| lags || is_silent || self.lacks_recovery())
     }
 
     /// Whether the claim was violated or a node failed.

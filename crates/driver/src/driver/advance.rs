@@ -80,7 +80,7 @@ impl External {
     }
 
     /// The next time at which a node on a simulated clock wakes up on its own, and that node.
-    fn next_wake_up(&self) -> Option<(Nanos, u32)> {
+    pub(super) fn next_wake_up(&self) -> Option<(Nanos, u32)> {
         let time = self.time.simulated()?;
         let (at, node) = self.next_due((0..).take(self.members.len()))?;
         Some((time.since_begin(at), node))

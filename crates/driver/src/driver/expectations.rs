@@ -1,6 +1,5 @@
 //! What can be expected of responses, given the plan of a run.
 
-use sibcheck_checkers::Invariant;
 use sibcheck_simulator::plans::Plan;
 
 /// The number of unanswered requests after which a program that has never responded counts as unresponsive. If nodes
@@ -12,24 +11,6 @@ const fn max_unanswered(needs_consensus: bool) -> u32 {
 /// The number of sequential messages between nodes that a response takes: a follower forwards the request to its
 /// leader, which contacts the others.
 const HOPS_PER_RESPONSE: u64 = 4;
-
-/// Whether the final reads of nodes that still lag can seem to violate an invariant.
-const fn needs_convergence(invariant: Invariant) -> bool {
-    use Invariant::{
-        CommittedOffsets, ContextCovers, Convergence, ExactSum, NoLostUpdate, NoResurrection,
-        SiblingPreservation,
-    };
-    matches!(
-        invariant,
-        CommittedOffsets
-            | ContextCovers
-            | Convergence
-            | ExactSum
-            | NoLostUpdate
-            | NoResurrection
-            | SiblingPreservation
-    )
-}
 
 /// The expectations of one run. The default is to expect nothing.
 #[derive(Clone, Copy, Debug, Default)]
@@ -63,7 +44,9 @@ impl Expectations {
                 .then(|| max_unanswered(needs_consensus)),
             timely_responses: plan.faults.is_empty()
                 && plan.network.node_latency.longest().times(HOPS_PER_RESPONSE) < plan.timeout_ns,
-            fails_before_convergence: plan.violated.is_some_and(|name| !needs_convergence(name.0)),
+            fails_before_convergence: plan
+                .violated
+                .is_some_and(|name| !name.0.needs_convergence()),
             as_maelstrom: false,
             no_extra_fields: plan.keys.iter().all(|key| is_number(key.as_str())),
         }

@@ -97,7 +97,7 @@ use compact_str::CompactString;
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
-    nodes::Usage,
+    nodes::{Usage, WaitLimits},
     plans::{Plan, Setup, Time},
     runner::Shortfall,
     simulation::{FaultRules, Nanos},
@@ -180,6 +180,10 @@ pub struct External {
     pub(crate) time_limit: Option<Nanos>,
     /// See [`sibcheck_simulator::nodes::Capabilities::quiet_period`].
     pub(crate) quiet_period: Option<Nanos>,
+    /// See [`sibcheck_simulator::nodes::Capabilities::long_wait`].
+    pub(crate) long_wait: Option<WaitLimits>,
+    /// In lockstep, the real time that timers have had since the final reads first differed.
+    pub(crate) waited_for_timers: Duration,
     /// When the run began in real time, and whether the time limit expired in real time first.
     began: Instant,
     timed_out: bool,
@@ -269,6 +273,8 @@ impl External {
             usage: Usage::default(),
             time_limit: None,
             quiet_period: None,
+            long_wait: None,
+            waited_for_timers: Duration::ZERO,
             began: now(),
             timed_out: false,
             time: TimeMode::of(plan),

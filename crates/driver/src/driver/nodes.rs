@@ -32,6 +32,7 @@ impl Nodes for External {
             has_side_channel: self.setup.has_side_channel,
             in_real_time: self.time.is_real(),
             quiet_period: self.quiet_period,
+            long_wait: self.long_wait,
         }
     }
 
@@ -210,6 +211,10 @@ impl Processes<Packet> for External {
 
     fn await_timers(&mut self, changed: bool) -> Option<Grace<Packet>> {
         self.wait_for_gossip(changed)
+    }
+
+    fn has_timers(&self) -> bool {
+        self.time.is_real() || self.next_wake_up().is_some()
     }
 
     fn set_instant_work(

@@ -62,6 +62,8 @@ impl External {
             // The number of requests limits that of responses.
             if let [Output::Send(Address::Client(_), _)] = out[earlier..] {
                 self.usage.free_bytes = self.usage.free_bytes.saturating_add(bytes);
+            } else {
+                self.usage.peer_bytes += bytes;
             }
         }
     }

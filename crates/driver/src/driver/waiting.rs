@@ -103,12 +103,16 @@ impl External {
         if changed {
             self.quiescence = Quiescence::default();
         }
-        let timeout = self.program.timer_timeout;
+        // In lockstep, the runner cannot wait for timers itself.
+        let limits = self.long_wait.filter(|_| self.time.is_lockstep());
+        let expected = limits.map_or_default(|limits| Duration::from(limits.expected));
+        let owed = expected.saturating_sub(self.waited_for_timers);
+        let timeout = self.program.timer_timeout.max(owed);
         let no_timers = !self.time.is_real() && self.tolerated.no_timers.load(Ordering::Relaxed);
         let is_quiescent =
             self.quiescence
                 .is_reached(self.names.len(), timeout, self.usage.needs_only_verdict);
-        if self.rounds >= MAX_ROUNDS || is_quiescent || no_timers {
+        if owed.is_zero() && (self.rounds >= MAX_ROUNDS || is_quiescent || no_timers) {
             return None;
         }
         self.rounds += 1;
@@ -141,6 +145,9 @@ impl External {
             }
             let awaited: Vec<&Process> = member::processes(&self.members).collect();
             await_any(&awaited, ROUND / 2);
+        }
+        if may_act || !outputs.is_empty() {
+            self.waited_for_timers += now() - began;
         }
         if outputs.is_empty() {
             // If no wait took place, the program may still have timers that it sets only occasionally.

@@ -12,6 +12,7 @@ use sibcheck_simulator::{
     nodes::Processes as _,
     plans::{Plan, Time},
     runner::{Behaviours, Run},
+    simulation::Nanos,
 };
 
 use super::{START_COST, crash_sites::CrashSites};
@@ -44,6 +45,8 @@ pub struct ProgramFacts {
     pub(super) leaks: Leaks,
     /// Why plans are run in real time.
     pub(super) real_time_because: Option<String>,
+    /// The longest wait beyond the usual one after which the nodes have converged or served.
+    pub(super) needed_wait: Nanos,
     /// The behaviours of the latest run, if they were requested.
     pub(super) behaviours: Option<Behaviours>,
     pub(super) crash_sites: CrashSites,
@@ -67,6 +70,7 @@ impl ProgramFacts {
         Self {
             tolerated: self.tolerated.without_counts().into(),
             real_time_because: self.real_time_because.clone(),
+            needed_wait: self.needed_wait,
             is_probe: self.is_probe,
             watches_files: self.watches_files,
             ..Self::default()
@@ -82,6 +86,7 @@ impl ProgramFacts {
                 u64::from(plan.nodes)
                     * (START_COST + plan.operations() as u64 * EVENTS_PER_OPERATION)
             },
+            needed_wait: run.needed_wait,
             actions: nodes.internal.offered.clone(),
             // Of the responses to an action, the one without an error comes first.
             action_errors: nodes.internal.responses.iter().rev().cloned().gather(),
@@ -114,6 +119,7 @@ impl ProgramFacts {
         self.actions.extend(run.actions);
         self.delivered += run.delivered;
         self.cost += run.cost;
+        self.needed_wait = self.needed_wait.max(run.needed_wait);
         self.timers_fired += run.timers_fired;
         add_counts(&mut self.sent, &run.sent);
         self.has_opaque_clock |= run.has_opaque_clock;

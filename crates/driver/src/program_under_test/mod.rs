@@ -15,6 +15,7 @@ mod shortfalls;
 mod statistics;
 mod subject;
 mod time;
+mod waits;
 
 pub use contention::pace_clients;
 pub use experiments::{Experiment, has_side_channel};
@@ -153,6 +154,7 @@ impl ProgramUnderTest {
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
     pub fn configure(&mut self, schedule: Pacing, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
+        self.setup.has_maelstrom_wait = schedule.steady_for.is_some();
         // A steady schedule measures latencies.
         let machine = self.setup.machine.get_or_insert_default();
         machine.instant_work = schedule.steady_for.is_some();

@@ -12,6 +12,7 @@ use std::{
 use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
+    time::nanos,
 };
 use sibcheck_campaign::{
     Blame, Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject as _, check_run,
@@ -22,7 +23,7 @@ use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, Time},
-    runner::{self, RecordedRun, Recording},
+    runner::{self, FailedWait, RecordedRun, Recording, WaitEnd},
     simulation::Nanos,
     with_schema,
     workloads::Workload,
@@ -47,6 +48,8 @@ struct RunRequest<'a> {
     folder: PathBuf,
     /// See [`sibcheck_simulator::nodes::Capabilities::quiet_period`].
     quiet_period: Option<Nanos>,
+    /// See [`sibcheck_simulator::nodes::WaitLimits::is_quiet`].
+    has_quiet_wait: bool,
 }
 
 /// What the nodes of a run have done, before its history is checked.
@@ -69,14 +72,25 @@ impl ProgramUnderTest {
         stats: &mut ProgramFacts,
     ) -> Result<ObservedRun, RunError> {
         let schema = self.dialect_of(plan.program.as_ref()).schema();
-        let run = |quiet_period, stats: &mut ProgramFacts| {
+        let run_once = |quiet_period, has_quiet_wait, stats: &mut ProgramFacts| {
             let request = RunRequest {
                 plan,
                 purpose,
                 folder: self.program.folder.join(format!("run-{number}")),
                 quiet_period,
+                has_quiet_wait,
             };
             with_schema!(schema, W, schema => self.run_as::<W>(schema, request, stats))
+        };
+        let run = |quiet_period, stats: &mut ProgramFacts| {
+            let observed = run_once(quiet_period, false, stats)?;
+            let failed_wait = observed.run.record.failed_wait;
+            if failed_wait.is_none_or(|wait| wait.end != WaitEnd::SingleRound) {
+                return Ok(observed);
+            }
+            let longer = run_once(quiet_period, true, &mut stats.carry_over())?;
+            stats.needed_wait = stats.needed_wait.max(longer.run.record.needed_wait);
+            Ok::<_, RunError>(longer)
         };
         let observed = run(None, stats)?;
         // Nodes that converge after a silent wait do have timers, which fired before it.
@@ -90,7 +104,9 @@ impl ProgramUnderTest {
         let Some(period) = quiet_reads::period_for_rerun(plan, &observed) else {
             return Ok(observed);
         };
-        let rerun = run(Some(period), &mut stats.carry_over())?;
+        let mut of_rerun = stats.carry_over();
+        let rerun = run(Some(period), &mut of_rerun)?;
+        stats.needed_wait = of_rerun.needed_wait;
         Ok(if rerun.is_violation() {
             rerun
         } else {
@@ -210,9 +226,14 @@ impl ProgramUnderTest {
             purpose,
             folder,
             quiet_period,
+            has_quiet_wait,
         } = request;
         let mut nodes = self.create_nodes(plan, &folder, Arc::clone(&stats.tolerated))?;
         nodes.quiet_period = quiet_period;
+        nodes.long_wait = self.wait_limits(plan, purpose, stats);
+        if let Some(limits) = &mut nodes.long_wait {
+            limits.is_quiet = has_quiet_wait;
+        }
         self.set_up(&mut nodes, plan, purpose, stats);
         let DrivenRun {
             mut recorded,
@@ -298,7 +319,7 @@ impl ProgramUnderTest {
         {
             return Err(error);
         }
-        if is_search && quiet_period.is_none() || self.log_checks.is_of_replay {
+        if is_search && quiet_period.is_none() && !has_quiet_wait || self.log_checks.is_of_replay {
             self.log_checks.add(&log_counts);
         }
         Ok(ObservedRun {
@@ -354,6 +375,12 @@ fn add_situations(run: &mut runner::Run, nodes: &mut External) {
     run.facts
         .note(Fact::UnseenTimers, nodes.detect_unseen_timers());
     run.facts.note(Fact::Oversized, run.cut_short.is_some());
+    if nodes.long_wait.is_some() && !nodes.waited_for_timers.is_zero() {
+        run.failed_wait = Some(FailedWait {
+            span: Nanos(nanos(nodes.waited_for_timers)),
+            end: WaitEnd::Limit,
+        });
+    }
 }
 
 /// Whether all final reads of a run have succeeded, and none is wrong.

@@ -99,6 +99,8 @@ impl Subject for ProgramUnderTest {
             preempts_threads: self.setup.preempts_threads && plan.allows_preemption(),
             node_names: Some(self.program.names.to_string()),
             machine: Some(self.setup.machine()),
+            needed_wait_ns: Some(self.with_stats(|stats| self.needed_wait(stats)))
+                .filter(|wait| *wait > Nanos::ZERO),
             ..self.setup.clone()
         };
         setup.add_log_patterns(&self.log_checks.patterns);

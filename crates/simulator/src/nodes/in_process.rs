@@ -274,6 +274,7 @@ impl<W: Workload, N: Serves<W>> Nodes for InProcess<W, N> {
             has_side_channel: false,
             in_real_time: false,
             quiet_period: None,
+            long_wait: None,
         }
     }
 

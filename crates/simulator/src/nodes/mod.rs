@@ -15,7 +15,7 @@ mod transaction_store;
 
 pub use in_process::{Direct, InProcess, Packet, StoreUnderTest, node_name};
 pub use internal_faults::{FaultEvent, FaultRequest};
-pub use processes::{Grace, NextEvent, Processes, Progress};
+pub use processes::{Grace, NextEvent, Processes, Progress, WaitLimits};
 pub use region_node::SimulatedRegionNode;
 pub use serves::Serves;
 pub use state_log::StateChange;
@@ -89,6 +89,8 @@ pub struct Capabilities {
     pub in_real_time: bool,
     /// If the first final reads are to decide: the minimum time for which the healed nodes get no requests before them.
     pub quiet_period: Option<Nanos>,
+    /// How long healed nodes may take beyond the usual wait. With `None` they get no more time, and no faster network.
+    pub long_wait: Option<WaitLimits>,
 }
 
 impl Capabilities {
@@ -116,6 +118,8 @@ pub struct Usage {
     pub bytes: u64,
     /// How many of them do not count towards the run's limit.
     pub free_bytes: u64,
+    /// How many of them a program has sent to peers or services.
+    pub peer_bytes: u64,
     /// The timers that have fired in virtual time.
     pub timers: u64,
     /// Whether only the run's verdict is wanted, so that even a cheap run ends at its violation.

@@ -12,6 +12,17 @@ pub struct Grace<M> {
     pub settle: Nanos,
 }
 
+/// How long healed nodes get at least, if they need it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct WaitLimits {
+    /// The time that they get whatever it costs, and also for reads that merely fail. It was declared, or an earlier run needed it.
+    pub expected: Nanos,
+    /// The time that they get before they are accused, while their events stay cheap.
+    pub longest: Nanos,
+    /// Whether all of that time comes before the first final read, so that no read can repair anything.
+    pub is_quiet: bool,
+}
+
 /// The next event of the simulation. Until then, nodes run on their own.
 #[derive(Clone, Copy, Debug)]
 pub struct NextEvent {
@@ -90,6 +101,9 @@ pub trait Processes<M> {
     /// reads. Lets real time pass for the nodes' own timers, or returns how long to wait. Returns `None` if further
     /// waiting is useless.
     fn await_timers(&mut self, changed: bool) -> Option<Grace<M>>;
+
+    /// Whether a node may act by itself while the time of the simulation passes.
+    fn has_timers(&self) -> bool;
 
     /// Sets whether the calls of a node take no time, which also ends those in flight. Returns whether the node has run.
     fn set_instant_work(&mut self, node: u32, is_instant: bool, out: &mut Vec<Output<M>>) -> bool;

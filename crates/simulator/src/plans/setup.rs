@@ -5,7 +5,7 @@ use std::{fmt, num::NonZeroU32};
 use serde::{Deserialize, Serialize};
 
 use super::{LocalhostPorts, LogPattern, Machine, NetworkKind};
-use crate::simulation::FaultName;
+use crate::simulation::{FaultName, Nanos};
 
 /// How the nodes and clients of a plan are set up, and what its saved run has shown.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -37,6 +37,15 @@ pub struct Setup {
     /// The most nodes of a program that are down at once, as for `--max-down`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,
+    /// How long the healed nodes of a program may take, as for `--converges-within`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub converges_within_ns: Option<Nanos>,
+    /// The longest wait beyond the usual one that had helped the program when the plan was saved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needed_wait_ns: Option<Nanos>,
+    /// Whether the healed nodes get no more time than Maelstrom gives them, unless that is declared.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_maelstrom_wait: bool,
     /// The machine of a program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub machine: Option<Machine>,

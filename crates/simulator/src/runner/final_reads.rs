@@ -1,15 +1,15 @@
 //! Ends a run: lets the healed cluster settle, and repeats the final reads for as long as more time may help.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use sibcheck_checkers::{Claim, history::Status};
+use sibcheck_checkers::{Claim, Invariant, history::Status};
 
-use super::{Alarm, RunStage, Runner, Work, index};
+use super::{Alarm, FailedWait, RunStage, Runner, WaitEnd, Work, index};
 use crate::{
-    nodes::{Grace, Nodes, Output},
+    nodes::{Grace, Nodes, Output, WaitLimits},
     plans::Time,
     simulation::{FaultKind, Nanos},
-    workloads::{Clients, Workload},
+    workloads::{Clients, Workload, WorkloadName},
 };
 
 /// The minimum time that programs get to converge after the end of all faults, as in Maelstrom.
@@ -27,6 +27,18 @@ pub(super) struct Round {
     pub(super) overlaps: bool,
     /// The reads at each node in it, and in the silent rounds just before it.
     reads: u32,
+    /// The nodes that have responded in it.
+    responders: BTreeSet<u32>,
+}
+
+impl Round {
+    /// Notes that a node has responded to a client.
+    pub(super) fn note_response(&mut self, node: u32) {
+        self.is_silent = false;
+        if self.reads > 0 {
+            self.responders.insert(node);
+        }
+    }
 }
 
 /// The results of the final reads by key and node, `None` for a read that failed.
@@ -72,8 +84,12 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             return self.end_without_final_reads();
         }
         let mut span = self.plan.settle_ns;
-        if self.reads_once() || self.quiet_period.is_some() {
+        if self.has_single_round() {
             span = span + self.time_to_converge();
+        }
+        // The run that this one repeats has had a local network after its first final reads.
+        if self.quiet_period.is_some() && self.cluster.capabilities.long_wait.is_some() {
+            self.cluster.simulation.speed_up();
         }
         self.settle(span.max(self.quiet_period.unwrap_or_default()));
     }
@@ -92,6 +108,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         {
             self.quiet_period = None;
             return self.settle_again(grace);
+        }
+        if self.prolong_quiet_wait() {
+            return;
         }
         self.stage = RunStage::FinalReads;
         self.was_quiescent = if self.reads_once() {
@@ -121,6 +140,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
                 } else {
                     0
                 },
+            responders: BTreeSet::new(),
         };
         for node in 0..self.plan.nodes {
             if !self.internal.has_given_up(node) {
@@ -131,6 +151,24 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             }
         }
         self.begin_stage();
+    }
+
+    /// If a single round of final reads decides, makes the next pause of the long wait before it. Returns false if there is none.
+    fn prolong_quiet_wait(&mut self) -> bool {
+        let is_first = self.previous_results.is_none() && self.has_single_round();
+        let Some(mut limits) = self.wait_limits().filter(|_| is_first) else {
+            return false;
+        };
+        if !limits.is_quiet {
+            limits.longest = Nanos::ZERO;
+        }
+        self.has_lagged = limits.is_quiet;
+        let Ok(pause) = self.wait.next_pause(limits, self.mark()) else {
+            return false;
+        };
+        self.cluster.simulation.speed_up();
+        self.settle(pause);
+        true
     }
 
     /// If the first read of a round times out in virtual time, sends all others within one more timeout. They are spread over it,
@@ -191,36 +229,37 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         if self.lacks_damaged_node() {
             return self.end_without_final_reads();
         }
-        if self.cluster.nodes.processes().is_none() || self.is_hung() {
+        if self.cluster.nodes.processes().is_none() {
             self.stage = RunStage::Done;
             return;
         }
         let results = self.final_read_results();
+        if self.is_hung() || self.wait.has_paused && !self.has_single_round() {
+            return self.end_or_wait_longer(results);
+        }
         let is_decisive = if self.reads_once() {
             self.was_quiescent
         } else {
             self.quiet_period.is_some()
         };
         if is_decisive && results.are_complete() {
-            self.stage = RunStage::Done;
-            return;
+            return self.end_or_wait_longer(results);
         }
         let simulated = !self.cluster.capabilities.in_real_time;
         let may_lag = simulated && self.plan.claim != Claim::Linearizable;
-        if results.agree()
-            && !(may_lag
-                && self.previous_results.is_none()
-                && self.client_state.misses_writes(&self.history))
-        {
-            self.stage = RunStage::Done;
-            return;
+        // Maelstrom gives the nodes of a set or a counter its wait even if they agree.
+        let is_owed_time = may_lag
+            && self.previous_results.is_none()
+            && self.plan.workload() == WorkloadName::Collections;
+        if results.agree() && !(is_owed_time && self.lags()) {
+            return self.end_or_wait_longer(results);
         }
         // After a long run, waiting for convergence takes even longer.
         let is_long = may_lag && self.time_limit().is_some();
         if self.can_end_early() || is_long && self.detect_safety_violation() {
             return self.end_without_final_reads();
         }
-        if !results.are_complete() {
+        if !results.are_complete() || self.cluster.capabilities.long_wait.is_some() {
             // The links may be slower than the store's own timeouts.
             self.cluster.simulation.speed_up();
         }
@@ -234,20 +273,85 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
                     Nanos::ZERO
                 },
             }),
-            // Timers have had time to fire. More reads would only let a stale service catch up.
+            // The nodes have sent nothing meanwhile, so only a long wait can help.
             Some(_) if may_lag && self.was_quiescent && self.plan.time == Time::Virtual => None,
             Some(before) => self.await_timers(*before != results),
         };
-        self.previous_results = Some(results);
-        match grace {
-            Some(grace) => self.settle_again(grace),
-            None if self.may_have_missed_timers() => {
-                self.demote_final_reads();
-                self.settle(self.plan.settle_ns);
-                self.between_before_settling = None;
-            }
-            None => self.stage = RunStage::Done,
+        if grace.is_none() && !self.may_have_missed_timers() {
+            return self.end_or_wait_longer(results);
         }
+        self.previous_results = Some(results);
+        if let Some(grace) = grace {
+            return self.settle_again(grace);
+        }
+        self.demote_final_reads();
+        self.settle(self.plan.settle_ns);
+        self.between_before_settling = None;
+    }
+
+    /// Ends the run after the usual wait, unless the [long wait](super::long_wait) has another pause for it.
+    fn end_or_wait_longer(&mut self, results: FinalReadResults) {
+        self.stage = RunStage::Done;
+        let Some(mut limits) = self.wait_limits() else {
+            return;
+        };
+        let span = self.cluster.simulation.now().since(self.healed);
+        let would_accuse = self.has_silent_node() || self.lags();
+        if !would_accuse && std::mem::take(&mut self.has_lagged) {
+            self.needed_wait = span;
+        }
+        if !would_accuse && results.are_complete() {
+            return;
+        }
+        if !would_accuse {
+            limits.longest = Nanos::ZERO;
+        }
+        match self.next_pause_between_reads(limits, results.are_complete()) {
+            Ok(pause) => {
+                self.has_lagged = would_accuse;
+                self.previous_results = Some(results);
+                self.demote_final_reads();
+                self.cluster.simulation.speed_up();
+                self.settle(pause);
+            }
+            Err(failed) => self.failed_wait = would_accuse.then_some(failed),
+        }
+    }
+
+    /// The next pause of the long wait, unless further reads could hide what complete ones have shown.
+    fn next_pause_between_reads(
+        &mut self,
+        limits: WaitLimits,
+        are_complete: bool,
+    ) -> Result<Nanos, FailedWait> {
+        let pause = self.wait.next_pause(limits, self.mark())?;
+        if self.has_single_round() && are_complete {
+            return Err(FailedWait {
+                span: self.cluster.simulation.now().since(self.healed),
+                end: WaitEnd::SingleRound,
+            });
+        }
+        Ok(pause)
+    }
+
+    /// Whether the final reads violate an invariant that lagging nodes can violate, too. Nodes may agree and still be behind.
+    fn lags(&mut self) -> bool {
+        if self.plan.claim == Claim::Linearizable {
+            return false;
+        }
+        let violated = self.client_state.violations(&self.history);
+        violated.into_iter().any(Invariant::needs_convergence)
+    }
+
+    /// Whether a node has responded to none of its final reads.
+    fn has_silent_node(&self) -> bool {
+        let mut final_reads = self.history.operations[self.first_final_read..].iter();
+        final_reads.any(|read| !self.round.responders.contains(&read.node))
+    }
+
+    /// Whether the first final reads are to decide.
+    fn has_single_round(&self) -> bool {
+        self.reads_once() || self.quiet_period.is_some()
     }
 
     /// Whether timers on the machine's clock may have sent their last messages during the final reads.

@@ -13,12 +13,14 @@ mod cost;
 mod final_reads;
 mod inspection;
 mod internal_faults;
+mod long_wait;
 mod recording;
 mod recovery;
 mod requests;
 mod shortfall;
 
 pub use behaviours::Behaviours;
+pub use long_wait::{FailedWait, WaitEnd};
 pub use recording::Recording;
 pub use recovery::Stall;
 pub use shortfall::{LogLoss, Shortfall};
@@ -37,6 +39,7 @@ use self::{
     agenda::Agenda,
     final_reads::{FinalReadResults, Round},
     internal_faults::InternalFaults,
+    long_wait::LongWait,
 };
 use crate::{
     cluster::{Cluster, Step},
@@ -94,6 +97,10 @@ pub struct Run {
     pub first_final_read: usize,
     /// When the last planned operation ended, and with it all faults.
     pub healed: Nanos,
+    /// How long the healed nodes needed, if that was more than the usual wait. Otherwise it is zero.
+    pub needed_wait: Nanos,
+    /// The wait that has not helped, if the run has failed in a way that more time might have mended.
+    pub failed_wait: Option<FailedWait>,
     /// How the store failed to serve in the step of recovery, if it did.
     pub stall: Option<Stall>,
     /// Whether a violation or the failure of a node came in that step.
@@ -322,6 +329,12 @@ struct Runner<'a, W: Workload, N: Nodes> {
     steps: Vec<(usize, usize)>,
     healed: Nanos,
     round: Round,
+    /// The wait since the faults ended.
+    wait: LongWait,
+    /// Whether that wait went on because the run would have accused the nodes.
+    has_lagged: bool,
+    needed_wait: Nanos,
+    failed_wait: Option<FailedWait>,
     /// The results of the previous round of final reads.
     previous_results: Option<FinalReadResults>,
     /// The number of messages sent before the latest settling period.
@@ -413,6 +426,10 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             steps: Vec::with_capacity(capacity),
             healed: Nanos::ZERO,
             round: Round::default(),
+            wait: LongWait::default(),
+            has_lagged: false,
+            needed_wait: Nanos::ZERO,
+            failed_wait: None,
             previous_results: None,
             sent_before_settling: 0,
             between_before_settling: None,
@@ -551,6 +568,8 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             traffic: self.cluster.simulation.traffic(),
             faults,
             healed: self.healed,
+            needed_wait: Nanos::ZERO,
+            failed_wait: None,
             stall: None,
             ends_in_recovery: false,
             facts,
@@ -562,6 +581,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             shortfalls: BTreeSet::new(),
         };
         self.check_recovery(&mut run);
+        (run.needed_wait, run.failed_wait) = (self.needed_wait, self.failed_wait);
         run.is_abandoned = self.is_abandoned;
         let history = self.history;
         (
@@ -676,6 +696,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
                 self.planned = self.history.operations.len();
                 self.cluster.simulation.heal();
                 self.healed = self.cluster.simulation.now();
+                self.wait = LongWait::new(self.mark());
                 self.heal_internal_faults();
                 self.begin_settling();
             }
@@ -928,7 +949,8 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             return;
         }
         self.consecutive_timeouts = 0;
-        self.round.is_silent = false;
+        self.round
+            .note_response(self.history.operations[op.at()].node);
         if let Some(target) = self.client_state.redirect_target(&reply)
             && self.redirect(owner, op, target)
         {

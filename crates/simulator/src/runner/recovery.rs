@@ -1,7 +1,7 @@
 //! Checks that a store serves while no fault is in place.
 //!
 //! After the final reads, a client writes a new key, and reads until it gets that write back. It tries the nodes in turn, for as
-//! long as a run may settle. These operations join the history only if they violate its claim, and stay in the trace only if
+//! long as a run may settle, and a program also gets the [long wait](super::long_wait). These operations join the history only if they violate its claim, and stay in the trace only if
 //! they did not succeed. So a run that recovers is recorded exactly as it is without this step.
 
 use std::fmt;
@@ -10,7 +10,7 @@ use sibcheck_base::outside::Outside;
 use sibcheck_checkers::history::{Actions as _, FaultKind, FaultRecord, Status};
 use sibcheck_stores::Key;
 
-use super::{Alarm, Run, RunStage, Runner, Work, index};
+use super::{Alarm, LongWait, Run, RunStage, Runner, Work, index};
 use crate::{
     facts::Fact,
     nodes::Nodes,
@@ -100,6 +100,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         } else {
             return;
         };
+        let needed_wait = self.needed_wait;
         let operations = self.history.operations.len();
         let keys = self.history.keys.len();
         let clients = self.history.clients.len();
@@ -108,13 +109,18 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             processes.end_plan();
         }
         let stall = if let Stall::Unanswered(_) = stall {
+            let mut wait = LongWait::new(self.mark());
             self.pause(self.time_to_recover());
+            while self.unanswered_request().is_some() && self.pause_longer(&mut wait) {}
             self.unanswered_request().map(Stall::Unanswered)
         } else {
             let Some(write) = self.repeatable_write(run, stall == Stall::AfterFaults) else {
                 return;
             };
             let attempts = self.write_and_read_back(write);
+            if !attempts.has_returned {
+                self.needed_wait = needed_wait;
+            }
             if attempts.has_missed && self.is_violated_from(operations) {
                 return self.keep_operations(run);
             }
@@ -134,6 +140,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         }
         if run.stall.is_some() || run.ends_in_recovery {
             run.facts.note(Fact::NotRecovered, true);
+            self.needed_wait = needed_wait;
         } else {
             self.history.clients.truncate(clients);
             self.cluster.simulation.truncate_trace(events);
@@ -205,6 +212,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         let client = self.clients.len() - 1;
         let mut attempts = Attempts::default();
         let mut written = None;
+        let mut wait = LongWait::new(self.mark());
         for attempt in 0.. {
             let node = attempt % self.plan.nodes;
             if written.is_none() {
@@ -213,6 +221,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
                     // Under a weak claim, the write may need all of that time to become visible.
                     deadline = self.cluster.simulation.now() + span;
                     min_attempts += attempt;
+                    wait = LongWait::new(self.mark());
                 }
             }
             if let Some(write) = written
@@ -222,12 +231,40 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
                 attempts.has_missed |= !has_returned;
             }
             let is_late = attempt + 1 >= min_attempts && self.cluster.simulation.now() >= deadline;
-            if attempts.has_returned || is_late || self.stage != RunStage::Done {
+            if attempts.has_returned || self.stage != RunStage::Done {
                 break;
             }
-            self.pause(Nanos(span.0 / PAUSES));
+            // After each pause of the long wait, all nodes are tried.
+            let is_between_nodes = wait.has_paused && node + 1 < self.plan.nodes;
+            if !is_late {
+                self.pause(Nanos(span.0 / PAUSES));
+            } else if !is_between_nodes && !self.pause_longer(&mut wait) {
+                break;
+            }
         }
         attempts
+    }
+
+    /// Makes the next pause of a long wait. Returns false if that wait or the run is over.
+    fn pause_longer(&mut self, wait: &mut LongWait) -> bool {
+        let Some(mut limits) = self.wait_limits() else {
+            return false;
+        };
+        // A program that never serves would pay in each run, and is not accused.
+        if !self.has_served() {
+            limits.longest = Nanos::ZERO;
+        }
+        match wait.next_pause(limits, self.mark()) {
+            Ok(pause) => {
+                self.pause(pause);
+                self.needed_wait = self.needed_wait.max(wait.span(self.mark()));
+                self.stage == RunStage::Done
+            }
+            Err(failed) => {
+                self.failed_wait = Some(failed);
+                false
+            }
+        }
     }
 
     /// Lets the nodes run without any request.

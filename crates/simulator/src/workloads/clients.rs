@@ -97,9 +97,9 @@ pub trait Clients<W: Workload> {
     /// Returns the result of a completed final read, as text that is the same for equal results.
     fn final_read_result(&self, action: &W::Object) -> String;
 
-    /// Whether the final reads of this history miss a write. Nodes may agree and still be behind.
-    fn misses_writes(&mut self, _history: &History<W::Object>) -> bool {
-        false
+    /// The invariants that this history violates, with its final reads.
+    fn violations(&mut self, _history: &History<W::Object>) -> Vec<Invariant> {
+        Vec::new()
     }
 
     /// The invariants that this history violates whatever later reads return.

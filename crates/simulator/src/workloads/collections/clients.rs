@@ -141,7 +141,9 @@ impl workloads::Clients<Collections> for Clients {
             _ => {
                 let mut history = history.clone();
                 self.demote_final_reads(&mut history.operations[..earlier.len()]);
-                !self.misses_writes(&history)
+                let violated = self.violations(&history);
+                !violated.contains(&Invariant::NoLostUpdate)
+                    && !violated.contains(&Invariant::ExactSum)
             }
         }
     }
@@ -214,19 +216,11 @@ impl workloads::Clients<Collections> for Clients {
         self.request(call, last, &call.op.0.into(), true)
     }
 
-    fn misses_writes(&mut self, history: &CollectionHistory) -> bool {
-        let history = CollectionHistory {
+    fn violations(&mut self, history: &CollectionHistory) -> Vec<Invariant> {
+        violated(&CollectionHistory {
             tables: self.tables(),
             ..history.clone()
-        };
-        let lagging = [
-            Invariant::NoLostUpdate,
-            Invariant::ExactSum,
-            Invariant::CommittedOffsets,
-        ];
-        violated(&history)
-            .iter()
-            .any(|invariant| lagging.contains(invariant))
+        })
     }
 
     fn safety_violations(&mut self, history: &CollectionHistory) -> Vec<Invariant> {

@@ -119,12 +119,17 @@ impl workloads::Clients<Registers> for Clients {
     }
 
     fn safety_violations(&mut self, history: &RegisterHistory) -> Vec<Invariant> {
+        let final_reads = std::mem::take(&mut self.final_reads);
+        let violated = self.violations(history);
+        self.final_reads = final_reads;
+        violated
+    }
+
+    fn violations(&mut self, history: &RegisterHistory) -> Vec<Invariant> {
         /// The run goes on meanwhile, so the search has to be short.
         const MAX_STEPS: u64 = 200_000;
         let mut history = history.clone();
-        history.tables.values = self.interner.clone().into_values();
-        history.tables.initial = self.initial;
-        history.tables.most_stale.clone_from(&self.staleness_bounds);
+        history.tables = self.tables();
         let budget = Budget {
             steps: MAX_STEPS,
             ..Budget::default()

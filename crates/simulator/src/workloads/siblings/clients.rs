@@ -152,8 +152,12 @@ impl workloads::Clients<Siblings> for Clients {
     fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
         self.demote_final_reads(&mut history.operations);
+        self.violations(&history)
+    }
+
+    fn violations(&mut self, history: &History) -> Vec<Invariant> {
         let claim = history.header.claim.unwrap_or(Claim::Eventual);
-        let violations = judge(&history, claim)
+        let violations = judge(history, claim)
             .into_iter()
             .flat_map(|verdict| verdict.violations);
         violations.map(|violation| violation.invariant).collect()
