@@ -16,7 +16,7 @@
 //! | `thread.rs` | a thread is running, ready, held until a time, or blocked on something |
 //! | `scheduling.rs` | who runs next; `preemption.rs` holds a thread during bursts |
 //! | `wakeups.rs` | which blocked threads may have woken; where it cannot tell, `running/traced.rs` scans `/proc` |
-//! | `time.rs` | how time passes, and what is due; `polling.rs` and `watchers.rs` let it pass for threads that never block |
+//! | `time.rs` | how time passes, and what is due; `polling.rs` and `watchers.rs` let it pass for threads that never block, after their `free_turns.rs` |
 //! | `vdso.rs` | a shared page, from which programs read the clock without a stop |
 //! | `processor/` | registers and machine code, in one module for each processor |
 //! | `log.rs` | a line for each decision |
@@ -27,6 +27,7 @@ mod device;
 mod epoll;
 mod exec;
 mod file_times;
+mod free_turns;
 mod futexes;
 mod inject;
 mod launch;
@@ -73,6 +74,7 @@ pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 use descriptors::Descriptors;
 use file_times::Folder;
+use free_turns::FreeTurns;
 use futexes::Futexes;
 pub use launch::addresses_stay_random;
 pub(crate) use launch::command;
@@ -129,6 +131,7 @@ pub(crate) struct Tracer {
     work: Work,
     pollers: Pollers,
     watchers: Watchers,
+    free_turns: FreeTurns,
     wakeups: Wakeups,
     futexes: Futexes,
 
@@ -202,6 +205,7 @@ impl Tracer {
             work: Work::new(tracing, stderr_file)?,
             pollers: Pollers::default(),
             watchers: Watchers::default(),
+            free_turns: FreeTurns::default(),
             wakeups: Wakeups::new(rules.strict_turns),
             futexes: Futexes::default(),
             now: 0,
@@ -371,6 +375,7 @@ impl Tracer {
             .on_idle(inputs, outputs, &self.clock, timeout_of);
         let is_held = |tid| matches!(self.threads.state(tid), Some(ThreadState::Held(_)));
         self.watchers.on_idle(inputs > 0, is_held);
+        self.free_turns.on_idle(inputs, outputs);
         self.reset_clock_reads(outputs > 0);
         self.work.on_idle();
         if let Some(outside) = &mut self.outside {

@@ -8,7 +8,10 @@ use std::collections::BTreeMap;
 
 use sibcheck_base::node_clock::{NodeClock, RunTimeNs};
 
-use super::timeout::Timeout;
+use super::{
+    free_turns::{FreeTurns, LOOK, Turn},
+    timeout::Timeout,
+};
 
 /// After this many polls with `select` and its like, a thread is busy-polling. A poll is a call with a zero timeout.
 /// A long sleep resets the count.
@@ -105,16 +108,24 @@ pub(super) struct Polling {
     event_polls: u32,
     /// If it is busy-polling: the number of its latest consecutive polls that found no input.
     empty_polls: Option<u32>,
+    /// Whether its current poll blocks only for a [`LOOK`].
+    is_looking: bool,
 }
 
 impl Polling {
     /// Counts a poll. Returns how long it has to block, if at all.
-    pub(super) fn on_poll(&mut self, kind: PollKind) -> Option<RunTimeNs> {
+    pub(super) fn on_poll(&mut self, kind: PollKind, turns: &mut FreeTurns) -> Option<RunTimeNs> {
         if self.selects >= MAX_SELECTS {
             self.empty_polls.get_or_insert(0);
         }
         if let Some(count) = self.empty_polls {
-            return Some(INITIAL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS));
+            let turn = turns.take();
+            self.is_looking = turn == Turn::Look;
+            return match turn {
+                Turn::Free => None,
+                Turn::Look => Some(LOOK),
+                Turn::Slow => Some(INITIAL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS)),
+            };
         }
         if kind == PollKind::Select {
             self.selects += 1;
@@ -127,7 +138,9 @@ impl Polling {
 
     /// Notes the end of a poll that had to block.
     pub(super) fn on_poll_end(&mut self, timed_out: bool) {
-        if let Some(count) = &mut self.empty_polls {
+        if !std::mem::take(&mut self.is_looking)
+            && let Some(count) = &mut self.empty_polls
+        {
             *count = if timed_out { *count + 1 } else { 0 };
         }
     }

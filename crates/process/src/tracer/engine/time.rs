@@ -200,7 +200,12 @@ impl Tracer {
         if is_frequent && self.clock_reads.steps.are_many() {
             self.watchers.add(site);
         }
-        Some(self.now + self.watchers.on_read(site, is_frequent)?)
+        Some(
+            self.now
+                + self
+                    .watchers
+                    .on_read(site, is_frequent, &mut self.free_turns)?,
+        )
     }
 
     /// Returns the clock's value for a thread that reads it, and enforces the limits on reads.

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::node_clock::RunTimeNs;
 
+use super::free_turns::{FreeTurns, LOOK, Turn};
+
 /// How long a read blocks after the program had input. Each further one blocks twice as long, up to [`MAX_PAUSE`].
 const FIRST_PAUSE: RunTimeNs = 1_000_000;
 
@@ -39,7 +41,12 @@ impl Watchers {
     }
 
     /// How long a read has to block, if at all. `is_frequent` says that its site has had many since the program was idle.
-    pub(super) fn on_read(&mut self, site: Site, is_frequent: bool) -> Option<RunTimeNs> {
+    pub(super) fn on_read(
+        &mut self,
+        site: Site,
+        is_frequent: bool,
+        turns: &mut FreeTurns,
+    ) -> Option<RunTimeNs> {
         let (tid, _) = site;
         if !self.known.contains(&site) || !is_frequent && !self.looping.contains_key(&tid) {
             return None;
@@ -49,11 +56,18 @@ impl Watchers {
             has_paused: false,
         });
         if std::mem::take(&mut own.has_paused) {
-            own.pause = MAX_PAUSE.min(2 * own.pause);
             return None;
         }
+        let pause = match turns.take() {
+            Turn::Free => return None,
+            Turn::Look => LOOK,
+            Turn::Slow => {
+                let next = MAX_PAUSE.min(2 * own.pause);
+                std::mem::replace(&mut own.pause, next)
+            }
+        };
         own.has_paused = true;
-        Some(own.pause)
+        Some(pause)
     }
 
     /// Notes that the program is idle. A thread that is not held has blocked by itself, and so may have left its loop.
@@ -75,16 +89,17 @@ mod tests {
     fn a_loop_blocks_ever_longer_until_its_thread_leaves_it() {
         let site = (7, 0x1000);
         let mut watchers = Watchers::default();
-        assert_eq!(watchers.on_read(site, true), None);
+        let turns = &mut FreeTurns::default();
+        assert_eq!(watchers.on_read(site, true, turns), None);
         watchers.add(site);
-        assert_eq!(watchers.on_read(site, true), Some(FIRST_PAUSE));
+        assert_eq!(watchers.on_read(site, true, turns), Some(FIRST_PAUSE));
         watchers.on_idle(false, |_| true);
-        assert_eq!(watchers.on_read(site, false), None);
-        assert_eq!(watchers.on_read((7, 0x2000), false), None);
-        assert_eq!(watchers.on_read(site, false), Some(2 * FIRST_PAUSE));
-        assert_eq!(watchers.on_read(site, false), None);
+        assert_eq!(watchers.on_read(site, false, turns), None);
+        assert_eq!(watchers.on_read((7, 0x2000), false, turns), None);
+        assert_eq!(watchers.on_read(site, false, turns), Some(2 * FIRST_PAUSE));
+        assert_eq!(watchers.on_read(site, false, turns), None);
         watchers.on_idle(false, |_| false);
-        assert_eq!(watchers.on_read(site, false), None);
-        assert_eq!(watchers.on_read(site, true), Some(FIRST_PAUSE));
+        assert_eq!(watchers.on_read(site, false, turns), None);
+        assert_eq!(watchers.on_read(site, true, turns), Some(FIRST_PAUSE));
     }
 }

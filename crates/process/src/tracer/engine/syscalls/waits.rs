@@ -258,7 +258,8 @@ impl<'c> WaitRequest<'c> {
     fn poll(mut self, tracer: &mut Tracer, kind: PollKind) -> Decision {
         self.is_poll = self.limit == Limit::After(0);
         if self.is_poll && self.call.earlier_deadline.is_none() {
-            self.limit = Limit::After(tracer.pollers.of(self.call.tid).on_poll(kind).unwrap_or(0));
+            let polling = tracer.pollers.of(self.call.tid);
+            self.limit = Limit::After(polling.on_poll(kind, &mut tracer.free_turns).unwrap_or(0));
         }
         self.block(tracer, Waker::Io(Channel::Any))
     }

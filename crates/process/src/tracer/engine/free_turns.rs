@@ -1,0 +1,147 @@
+//! Lets a loop that never blocks finish its work before time passes for it.
+//!
+//! `polling.rs` and `watchers.rs` make each turn of such a loop block for milliseconds. A loop that takes one item from a queue in
+//! each turn would then miss its own deadlines. So after input or output it first gets turns that take no time: twice as many as
+//! have ever led from input to output. Unanswered input adds a reserve, which halves whenever it was of no use.
+//!
+//! A turn is a call that stops the thread. Output is seen only when the program is idle, so some turns block for a moment.
+
+use sibcheck_base::node_clock::RunTimeNs;
+
+/// The reserve of a new program, and the most turns that follow one input.
+const MAX_TURNS: u32 = 4_096;
+
+/// The turns before the first look at the output. Each further look comes after as many as all before, up to [`MAX_UNSEEN_TURNS`].
+const MIN_UNSEEN_TURNS: u32 = 16;
+const MAX_UNSEEN_TURNS: u32 = 256;
+
+/// How long a turn blocks for such a look, in nanoseconds.
+pub(super) const LOOK: RunTimeNs = 10_000;
+
+/// What happens in one turn of a loop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    /// It takes no time.
+    Free,
+    /// It blocks for [`LOOK`].
+    Look,
+    /// The loop is taken to have nothing to do, so time passes.
+    Slow,
+}
+
+/// The free turns of a program.
+#[derive(Debug)]
+pub(super) struct FreeTurns {
+    /// The turns since the latest input or output, and how many of them are free.
+    taken: u32,
+    granted: u32,
+    /// The turn of the next look.
+    next_look: u32,
+    /// Whether the latest turn was a look.
+    is_looking: bool,
+    /// Whether the turns follow input that has had no output yet.
+    awaits_output: bool,
+    /// The most turns that have led from input to output.
+    needed: u32,
+    reserve: u32,
+}
+
+impl Default for FreeTurns {
+    fn default() -> Self {
+        Self {
+            taken: 0,
+            granted: 0,
+            next_look: 0,
+            is_looking: false,
+            awaits_output: false,
+            needed: MIN_UNSEEN_TURNS / 2,
+            reserve: MAX_TURNS,
+        }
+    }
+}
+
+impl FreeTurns {
+    /// Counts a turn of a loop that would be slowed down.
+    pub(super) fn take(&mut self) -> Turn {
+        self.is_looking = false;
+        if self.taken >= self.granted {
+            return Turn::Slow;
+        }
+        self.taken += 1;
+        if self.taken < self.next_look || self.taken == self.granted {
+            return Turn::Free;
+        }
+        self.next_look += self.taken.min(MAX_UNSEEN_TURNS);
+        self.is_looking = true;
+        Turn::Look
+    }
+
+    /// Notes that the program is idle after so many lines of input and output.
+    pub(super) fn on_idle(&mut self, inputs: usize, outputs: usize) {
+        let is_over = self.taken > 0 && !self.is_looking;
+        if self.awaits_output && outputs > 0 {
+            self.needed = self.needed.max(self.taken);
+        } else if self.awaits_output && self.taken >= self.granted {
+            self.reserve /= 2;
+        }
+        if inputs > 0 || outputs > 0 {
+            self.awaits_output = inputs > outputs;
+            let reserve = if self.awaits_output { self.reserve } else { 0 };
+            self.granted = MAX_TURNS.min(2 * self.needed + reserve);
+            (self.taken, self.next_look) = (0, MIN_UNSEEN_TURNS);
+        } else if is_over {
+            // The loop has used them all, or has blocked by itself.
+            (self.taken, self.granted, self.awaits_output) = (0, 0, false);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Gives a loop one input that it answers after so many turns, if at all. Returns the turns until time passes, and whether it
+    /// has answered by then.
+    fn feed(turns: &mut FreeTurns, work: Option<u32>) -> (u32, bool) {
+        turns.on_idle(1, 0);
+        let (mut count, mut outputs) = (0, 0);
+        loop {
+            let turn = turns.take();
+            if turn != Turn::Free {
+                turns.on_idle(0, std::mem::take(&mut outputs));
+            }
+            if turn == Turn::Slow {
+                return (count, work.is_some_and(|work| work <= count));
+            }
+            count += 1;
+            outputs += usize::from(work == Some(count));
+        }
+    }
+
+    #[test]
+    fn work_that_a_loop_has_shown_stays_free_after_any_number_of_idle_inputs() {
+        let mut turns = FreeTurns::default();
+        assert!(feed(&mut turns, Some(1_000)).1);
+        for _ in 0..50 {
+            feed(&mut turns, None);
+        }
+        assert!(feed(&mut turns, Some(1_900)).1);
+    }
+
+    #[test]
+    fn a_loop_without_work_soon_gets_few_turns() {
+        let mut turns = FreeTurns::default();
+        let counts: Vec<_> = (0..20).map(|_| feed(&mut turns, None).0).collect();
+        assert!(counts.iter().sum::<u32>() < 3 * MAX_TURNS);
+        assert_eq!(counts[19], MIN_UNSEEN_TURNS);
+    }
+
+    #[test]
+    fn a_loop_that_sleeps_by_itself_gives_its_turns_up() {
+        let mut turns = FreeTurns::default();
+        turns.on_idle(1, 0);
+        assert_eq!(turns.take(), Turn::Free);
+        turns.on_idle(0, 0);
+        assert_eq!(turns.take(), Turn::Slow);
+    }
+}
