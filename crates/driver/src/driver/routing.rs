@@ -82,6 +82,9 @@ impl External {
         };
         let has_partial = member.framer.has_partial_message();
         let unfinished = process.unfinished();
+        if (has_partial || !unfinished.is_empty()) && process.has_held_thread() {
+            return;
+        }
         let complete = || parse::objects(unfinished).is_ok_and(|objects| !objects.is_empty());
         if !unfinished.is_empty() && (has_partial || complete()) {
             let mut lines = Vec::new();

@@ -148,6 +148,11 @@ impl Process {
         self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)
     }
 
+    /// Whether the program is idle only because a thread is preempted, or is in a call that takes time.
+    pub fn has_held_thread(&self) -> bool {
+        self.tracer.as_ref().is_some_and(Tracer::has_held_thread)
+    }
+
     /// Whether the program crashed at the crash point set by [`Process::set_crash_point`].
     pub fn has_hit_crash_point(&self) -> bool {
         self.tracer.as_ref().is_some_and(Tracer::has_crashed)

@@ -126,6 +126,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn has_held_thread(&self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn has_crashed(&self) -> bool {
         match *self {}
     }

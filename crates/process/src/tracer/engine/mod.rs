@@ -296,6 +296,14 @@ impl Tracer {
         self.pollers.any_slowed()
     }
 
+    /// Whether a thread is held in the midst of its work: it is preempted, or its call takes time.
+    pub(crate) fn has_held_thread(&self) -> bool {
+        let held = self
+            .threads
+            .ids(|thread| matches!(thread.state(), ThreadState::Held(_)));
+        held.into_iter().any(|tid| !self.watchers.is_looping(tid))
+    }
+
     /// Whether the program crashed at its crash point.
     pub(crate) fn has_crashed(&self) -> bool {
         self.crashed_call().is_some()

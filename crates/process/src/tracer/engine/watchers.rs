@@ -70,6 +70,11 @@ impl Watchers {
         Some(pause)
     }
 
+    /// Whether a thread is in such a loop.
+    pub(super) fn is_looping(&self, tid: i32) -> bool {
+        self.looping.contains_key(&tid)
+    }
+
     /// Notes that the program is idle. A thread that is not held has blocked by itself, and so may have left its loop.
     pub(super) fn on_idle(&mut self, has_input: bool, is_held: impl Fn(i32) -> bool) {
         self.looping.retain(|tid, own| {
