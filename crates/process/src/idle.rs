@@ -337,6 +337,13 @@ impl IdleDetector {
             && !processes.any(wakeups::has_wakeup_sources)
     }
 
+    /// Whether a thread waits for the lock of a file. False if unknown.
+    pub(super) fn awaits_file_lock(&self) -> bool {
+        let threads = self.tracked.iter();
+        let mut syscalls = threads.filter_map(|tracked| tracked.thread.blocking_syscall());
+        syscalls.any(|(number, arguments)| tracer::awaits_file_lock(number, arguments))
+    }
+
     /// Whether every thread of the root process is stopped or has exited.
     pub(super) fn poll_stopped(&mut self) -> io::Result<bool> {
         self.refresh()?;

@@ -2,12 +2,12 @@
 //! greeting (a setup request such as `topology`), and clients begin when every node has responded to both.
 //!
 //! The simulated network does not run meanwhile. If a node waits for a service or for a peer before it responds, the
-//! message is delivered directly. All other output stays in the node's outbox until the run begins.
+//! message is delivered directly. If it waits for the lock of a file, the others go on, since one of them may hold it. All other output stays in the node's outbox until the run begins.
 
-use std::{ops::Range, time::Duration};
+use std::{ops::Range, thread, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck_process::{ExternalError, WaitOutcome, await_startup};
+use sibcheck_process::{ExternalError, Process, WaitOutcome, await_startup};
 use sibcheck_simulator::{
     nodes::{Nodes as _, Output},
     simulation::{Address, Nanos},
@@ -50,6 +50,7 @@ impl External {
             let processes = starting.iter_mut().flat_map(|member| &mut member.process);
             await_startup(processes, self.program.startup_timeout)?;
         }
+        self.set_idle_at_locks(nodes, traced && nodes.len() > 1);
         for node in nodes.clone() {
             self.send_init(node)?;
         }
@@ -70,6 +71,7 @@ impl External {
         if let Some(silent) = self.await_ready(nodes, self.init_timeout()) {
             self.fail_init_timeout(silent);
         }
+        self.set_idle_at_locks(nodes, false);
         for node in nodes.clone() {
             self.members[node as usize].needs_settling = !self.time.is_real();
             self.with_outbox(node, |this, out| {
@@ -103,6 +105,35 @@ impl External {
             }
         }
         Ok(())
+    }
+
+    /// See [`Process::set_idle_at_locks`].
+    fn set_idle_at_locks(&mut self, nodes: &Range<u32>, is_idle: bool) {
+        for member in &mut self.members[nodes.start as usize..nodes.end as usize] {
+            if let Some(process) = &mut member.process {
+                process.set_idle_at_locks(is_idle);
+            }
+        }
+    }
+
+    /// Whether a starting node waits for the lock of a file.
+    fn is_locked_out(&self, node: u32) -> bool {
+        let process = self.members[node as usize].process.as_ref();
+        process.is_some_and(Process::is_locked_out)
+    }
+
+    /// Lets a moment pass while a node waits for a lock, and returns its length. Virtual time is no faster than real time
+    /// meanwhile, since the holder may be a process outside the run.
+    fn pass_moment(&mut self, nodes: &Range<u32>) -> Duration {
+        let began = self.time.now();
+        if !self.fire_next(nodes, began + POLL_INTERVAL)
+            && let Some(time) = self.time.simulated_mut()
+        {
+            time.now += POLL_INTERVAL;
+        }
+        let moment = self.time.now().saturating_sub(began);
+        thread::sleep(moment);
+        moment
     }
 
     /// How long a node may take to respond to `init`, on the run's clock.
@@ -190,9 +221,11 @@ impl External {
         // In real time each node has the whole timeout: many nodes share few processors.
         let mut awaited = nodes.start;
         let mut left = timeout;
+        let mut left_for_locks = self.program.startup_timeout;
         let mut relays = 0;
         loop {
             for node in nodes.clone() {
+                self.members[node as usize].needs_settling |= self.is_locked_out(node);
                 // A node that is still busy with its start is awaited again, until its startup timeout.
                 while self.members[node as usize].needs_settling && self.failure.is_none() {
                     self.with_outbox(node, |this, out| this.end_burst(node, out));
@@ -219,6 +252,10 @@ impl External {
                 continue;
             }
             let may_continue = match deadline {
+                Some(_) if nodes.clone().any(|node| self.is_locked_out(node)) => {
+                    left_for_locks = left_for_locks.saturating_sub(self.pass_moment(nodes));
+                    !left_for_locks.is_zero()
+                }
                 Some(deadline) => self.fire_next(nodes, deadline),
                 None => waited != WaitOutcome::ForEver && !left.is_zero(),
             };

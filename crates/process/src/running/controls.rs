@@ -148,6 +148,17 @@ impl Process {
         self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)
     }
 
+    /// Sets whether the program counts as idle while the lock of a file keeps it from its input. The holder may be another traced
+    /// program, which goes on only if the caller lets it.
+    pub fn set_idle_at_locks(&mut self, is_idle: bool) {
+        self.is_locked_out = is_idle.then_some(false);
+    }
+
+    /// Whether it was last idle for that reason. It has to be settled again, since no timer marks the release of the lock.
+    pub fn is_locked_out(&self) -> bool {
+        self.is_locked_out == Some(true)
+    }
+
     /// Whether the program is idle only because a thread is preempted, or is in a call that takes time.
     pub fn has_held_thread(&self) -> bool {
         self.tracer.as_ref().is_some_and(Tracer::has_held_thread)

@@ -108,6 +108,8 @@ pub struct Process {
     paused: bool,
     /// The number of lines that were sent since the program was last idle.
     new_inputs: usize,
+    /// Whether a wait for the lock of a file counts as idle, and if so, whether the program was last idle for that reason.
+    is_locked_out: Option<bool>,
     /// The process has exited and was reaped, so its pid may have been reused.
     reaped: bool,
     status: Option<ExitStatus>,
@@ -210,6 +212,7 @@ impl Process {
             contention: Contention::default(),
             paused: false,
             new_inputs: 0,
+            is_locked_out: None,
             reaped: false,
             status: None,
             interrupt: launch.interrupt.clone(),

@@ -73,7 +73,11 @@ impl Process {
         let mut read_at = None;
         let mut looked_again_at = None;
         loop {
-            let unsettled = match self.run_traced()? {
+            let activity = self.run_traced()?;
+            if self.is_locked_out.is_some() {
+                self.is_locked_out = Some(activity == Some(Activity::Idle) && self.awaits_lock());
+            }
+            let unsettled = match activity {
                 None => return Ok(Idle::Never(NotIdleReason::Unobservable)),
                 Some(Activity::Dead) => return Err(self.on_exit(out)),
                 Some(Activity::Busy) => NotIdleReason::Running,
@@ -91,7 +95,11 @@ impl Process {
                     NotIdleReason::Running
                 }
                 // It may be in a timed wait before it reads.
-                Some(Activity::Idle) if self.due().is_some() || !self.leaves_input_unread() => {
+                Some(Activity::Idle)
+                    if self.due().is_some()
+                        || self.is_locked_out()
+                        || !self.leaves_input_unread() =>
+                {
                     break;
                 }
                 Some(Activity::Idle) => NotIdleReason::InputUnread,
@@ -127,6 +135,15 @@ impl Process {
             );
         }
         Ok(Idle::Reached)
+    }
+
+    /// Whether the lock of a file may keep the program from its input.
+    fn awaits_lock(&self) -> bool {
+        self.leaves_input_unread()
+            && self
+                .detector
+                .as_ref()
+                .is_some_and(IdleDetector::awaits_file_lock)
     }
 
     /// Handles stops, and starts the next thread if all others have blocked. `None` if this system does not show that.

@@ -26,6 +26,11 @@ pub(crate) const fn awaits_event(_: u32, _: [u64; 1], _: bool) -> bool {
     false
 }
 
+/// Always false, for the same reason.
+pub(crate) const fn awaits_file_lock(_: u32, _: [u64; 6]) -> bool {
+    false
+}
+
 /// Always false: no program is traced here.
 pub const fn addresses_stay_random() -> bool {
     false

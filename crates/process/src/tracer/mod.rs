@@ -42,7 +42,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use sibcheck_base::{disk_error::DiskError, node_clock::NodeClock, sorting::Gather as _};
 
 pub use engine::addresses_stay_random;
-pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
+pub(super) use engine::{
+    Tracer, awaits_event, awaits_file_lock, blocks_indefinitely, command, cpu_time,
+};
 
 static FORCED_STEPS: AtomicU64 = AtomicU64::new(0);
 

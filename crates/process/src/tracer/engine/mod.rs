@@ -89,7 +89,7 @@ use storage::Storage;
 use syscalls::{
     CrashPoint, ExitHandler, FailingDisk, Filter, Outside, RandomDevices, Sites, Sockets,
 };
-pub(crate) use syscalls::{awaits_event, blocks_indefinitely};
+pub(crate) use syscalls::{awaits_event, awaits_file_lock, blocks_indefinitely};
 use thread::{Thread, ThreadState, Threads};
 use time::ClockReads;
 use timers::Timers;

@@ -55,7 +55,7 @@ pub(super) use random::RandomDevices;
 pub(super) use sites::Sites;
 pub(super) use socket_options::Sockets;
 pub(super) use table::program_filter;
-pub(crate) use table::{awaits_event, blocks_indefinitely};
+pub(crate) use table::{awaits_event, awaits_file_lock, blocks_indefinitely};
 use table::{descriptor_filter, never_restarts, redirect_filter, socket_filter, status_filter};
 pub(super) use waits::restart_unless_handled;
 

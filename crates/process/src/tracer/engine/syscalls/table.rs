@@ -274,6 +274,16 @@ pub(crate) fn blocks_indefinitely(number: u32, arguments: [u64; 6]) -> bool {
     })
 }
 
+/// Whether a thread that is blocked in this syscall waits for the lock of a file.
+pub(crate) fn awaits_file_lock(number: u32, [_, command, ..]: [u64; 6]) -> bool {
+    let is_lock_command = |known: i32| command == u64::from(known.cast_unsigned());
+    match i64::from(number) {
+        libc::SYS_flock => true,
+        libc::SYS_fcntl => is_lock_command(libc::F_SETLKW) || is_lock_command(libc::F_OFD_SETLKW),
+        _ => false,
+    }
+}
+
 /// Whether a thread that is blocked in this syscall waits for an event, and not for a disk. `reads_pipe` says that its stdin is one.
 pub(crate) fn awaits_event(number: u32, [descriptor]: [u64; 1], reads_pipe: bool) -> bool {
     find(number.into()).is_some_and(|row| match row.sleep {
