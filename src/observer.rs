@@ -79,6 +79,7 @@ impl<'a> SavedRun<'a> {
         let mut plan = subject.with_setup(plan.clone());
         plan.setup.assumes = assumes.to_vec();
         plan.setup.checks_recovery = observed.needs_recovery_step();
+        plan.setup.needs_no_quorum &= plan.setup.checks_recovery;
         if plan.setup.checks_recovery && !observed.lacks_recovery() {
             // It failed in another way during that step, which demands no recovery.
             plan.setup.assumes.push(Guarantee::Recovery);

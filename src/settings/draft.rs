@@ -11,7 +11,7 @@ use sibcheck_driver::{
     program_under_test::{Logging, ProgramUnderTest, has_side_channel, pace_clients},
 };
 use sibcheck_simulator::{
-    plans::{DataKinds, Setup, Shape, Time},
+    plans::{DataKinds, Guarantee, Setup, Shape, Time},
     scenario::{Scenario, ScenarioError},
     simulation::FaultName,
     workloads::{Dialect, WorkloadName},
@@ -211,8 +211,15 @@ impl Draft {
             subject.fit(&mut scenario.plan, &self.shape);
         }
         scenario.plan = subject.with_setup(scenario.plan);
-        scenario.plan.setup.checks_recovery =
-            self.declared.recovers == Some(true) && can_recover(&self.shape);
+        let is_guessed = self.declared.recovers.is_none() && scenario.plan.faults.is_empty();
+        let setup = &mut scenario.plan.setup;
+        if (is_guessed || self.declared.recovers == Some(true)) && can_recover(&self.shape) {
+            setup.checks_recovery = true;
+            setup.needs_no_quorum = !self.shape.may_need_quorum();
+            setup
+                .assumes
+                .extend(is_guessed.then_some(Guarantee::Recovery));
+        }
         Ok(scenario)
     }
 }

@@ -412,6 +412,8 @@ impl Probes {
         }
         let settings = Settings::new(&facts, dialect, policy);
         subject.set_recovery_check(settings.checks_recovery);
+        subject.setup.needs_no_quorum =
+            settings.checks_recovery && !settings.shape.may_need_quorum();
         let mut request = ScheduleRequest::default();
         request.policy = policy;
         request.runs.extend(policy.is_small.then_some(1));

@@ -181,8 +181,8 @@ impl Processes<Packet> for External {
             || self.shortfalls.contains(&Shortfall::Backlog)
     }
 
-    fn unanswered_request(&self) -> Option<String> {
-        self.first_unanswered()
+    fn unanswered_request(&self, counts: &dyn Fn(u32) -> bool) -> Option<String> {
+        self.first_unanswered(counts)
     }
 
     fn used_services(&self) -> bool {

@@ -117,16 +117,18 @@ impl External {
 
     /// Describes the first delivered request without a response. Types that never got one are left out: a node may ignore what
     /// it does not support.
-    pub(super) fn first_unanswered(&self) -> Option<String> {
-        let delivered = || self.requests.values().filter(|sent| sent.node.is_some());
-        let supported: BTreeSet<&str> = delivered()
-            .filter(|sent| sent.answered)
-            .map(|sent| sent.kind.as_str())
-            .gather();
-        let sent =
-            delivered().find(|sent| !sent.answered && supported.contains(sent.kind.as_str()))?;
+    pub(super) fn first_unanswered(&self, counts: &dyn Fn(u32) -> bool) -> Option<String> {
+        let answered = self.requests.values().filter(|sent| sent.answered);
+        let supported: BTreeSet<&str> = answered.map(|sent| sent.kind.as_str()).gather();
+        let (_, sent) = self.requests.iter().find(|(id, sent)| {
+            sent.node.is_some()
+                && !sent.answered
+                && supported.contains(sent.kind.as_str())
+                && counts(**id)
+        })?;
         Some(format!(
-            "the request {} (msg_id {} of {})",
+            "{} never responded to the request {} (msg_id {} of {})",
+            self.names[sent.node? as usize],
             sent.kind.as_str(),
             sent.msg_id,
             self.client_name(sent.client)

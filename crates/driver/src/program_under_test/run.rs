@@ -148,6 +148,7 @@ impl ProgramUnderTest {
         });
         nodes.fault_rules.max_down = if is_probe { None } else { self.setup.max_down };
         nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
+        nodes.fault_rules.needs_no_quorum = self.setup.needs_no_quorum;
         nodes.setup = self.setup(plan);
         nodes.usage.free_bytes = if self.is_replay {
             u64::MAX

@@ -78,7 +78,8 @@ pub trait Processes<M> {
     fn has_failed(&self) -> bool;
 
     /// Describes the first request that a node has received and not responded to, among the types that have had a response.
-    fn unanswered_request(&self) -> Option<String>;
+    /// `counts` selects the requests by their ids.
+    fn unanswered_request(&self, counts: &dyn Fn(u32) -> bool) -> Option<String>;
 
     /// Whether a node has sent a request to a service, such as `seq-kv`.
     fn used_services(&self) -> bool;

@@ -219,6 +219,20 @@ impl Plan {
             .is_some_and(Dialect::is_maelstrom_workload)
     }
 
+    /// Whether it has no fault, and no latency that may exceed the timeouts of nodes.
+    pub(crate) fn has_healthy_network(&self) -> bool {
+        let links = self
+            .network
+            .links
+            .iter()
+            .filter(|link| link.from != link.to);
+        let mut latencies = links
+            .map(|link| link.latency)
+            .chain([self.network.node_latency]);
+        self.faults.is_empty()
+            && latencies.all(|latency| latency.longest() <= generate::MAX_HEALTHY_LATENCY)
+    }
+
     /// Whether its nodes begin as the old program.
     pub fn has_upgrades(&self) -> bool {
         self.faults

@@ -34,6 +34,9 @@ pub struct Setup {
     /// Whether its run ends with the check that the store serves again. Only a plan that has failed there has it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub checks_recovery: bool,
+    /// Whether that check demands a response to every request, since the nodes need no quorum.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub needs_no_quorum: bool,
     /// The most nodes of a program that are down at once, as for `--max-down`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_down: Option<NonZeroU32>,

@@ -179,6 +179,13 @@ impl Shape {
         self.recovery.is_some()
     }
 
+    /// Whether a node may have to hear from its peers before it responds.
+    pub fn may_need_quorum(&self) -> bool {
+        self.agrees_first
+            || self.has_leader()
+            || matches!(self.claim, Claim::Quorum | Claim::Linearizable)
+    }
+
     /// Whether its runs are smaller than usual, or have a prescribed load. Plans of another size then have no place among them.
     pub fn is_restricted(&self) -> bool {
         self.operations < Self::OPERATIONS

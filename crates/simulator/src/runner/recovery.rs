@@ -4,7 +4,7 @@
 //! long as a run may settle, and a program also gets the [long wait](super::long_wait). These operations join the history only if they violate its claim, and stay in the trace only if
 //! they did not succeed. So a run that recovers is recorded exactly as it is without this step.
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use sibcheck_base::outside::Outside;
 use sibcheck_checkers::history::{Actions as _, FaultKind, FaultRecord, Status};
@@ -14,7 +14,7 @@ use super::{Alarm, LongWait, Run, RunStage, Runner, Work, index};
 use crate::{
     facts::Fact,
     nodes::Nodes,
-    plans::Time,
+    plans::{Guarantee, Time},
     simulation::Nanos,
     workloads::{Act, Call, Clients, Schema as _, Workload, with_schema},
 };
@@ -35,7 +35,7 @@ pub enum Stall {
     AfterFaults,
     /// No fault had an effect, and no request succeeded.
     FromStart,
-    /// No fault had an effect, and a lone node never responded to this request.
+    /// No fault had an effect, and a node never responded to a request. This clause names both.
     Unanswered(String),
 }
 
@@ -63,8 +63,8 @@ impl fmt::Display for Stall {
             ),
             Self::Unanswered(request) => write!(
                 f,
-                "No response: a lone node never responded to {}, although no fault had an effect\n\
-                 it responded to others of that type; respond to every request, if only with an error",
+                "No response: {}, although no fault had an effect\n\
+                 others of that type got a response; respond to every request, if only with an error",
                 Outside(request)
             ),
         }
@@ -92,6 +92,10 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         let is_undisturbed = self.cluster.nodes.processes().is_some()
             && self.history.faults.iter().all(had_no_effect);
         let stall = if is_undisturbed && !self.has_served() {
+            // Without a promise, that counts only beside other runs that serve.
+            if self.plan.is_scenario() && self.plan.setup.assumes.contains(&Guarantee::Recovery) {
+                return;
+            }
             Stall::FromStart
         } else if is_undisturbed && let Some(request) = self.unanswered_request() {
             Stall::Unanswered(request)
@@ -152,12 +156,43 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         operations.any(|operation| operation.status == Status::Ok)
     }
 
-    /// Describes a request that a lone node has left without a response. In a cluster, requests may block each other.
+    /// Describes a request that has had no response, although nothing can have held it up.
     fn unanswered_request(&self) -> Option<String> {
-        if self.plan.nodes > 1 {
-            return None;
+        let processes = self.cluster.nodes.processes()?;
+        if self.plan.nodes == 1 {
+            return processes.unanswered_request(&|_| true);
         }
-        self.cluster.nodes.processes()?.unanswered_request()
+        let owed = self.requests_owed_a_response();
+        processes.unanswered_request(&|request| owed.contains(&request))
+    }
+
+    /// The operations that a cluster has to answer: those after its first success, on a healthy network. Nodes that need a quorum
+    /// may block each other, so they owe a response only to a scenario's request that overlaps no other.
+    fn requests_owed_a_response(&self) -> BTreeSet<u32> {
+        let mut owed = BTreeSet::new();
+        if !self.plan.has_healthy_network() {
+            return owed;
+        }
+        let operations = &self.history.operations;
+        let successes = operations.iter().filter(|each| each.status == Status::Ok);
+        let first_success = successes.filter_map(|each| each.completed).min();
+        let mut busy_until = 0;
+        for (at, operation) in operations.iter().enumerate() {
+            let end = operation
+                .completed
+                .unwrap_or(operation.invoked + self.plan.timeout_ns.0);
+            let is_alone = busy_until <= operation.invoked
+                && operations
+                    .get(at + 1)
+                    .is_none_or(|next| end <= next.invoked);
+            busy_until = busy_until.max(end);
+            let is_free = self.cluster.capabilities.fault_rules.needs_no_quorum
+                || self.plan.is_scenario() && is_alone;
+            if is_free && first_success.is_some_and(|time| time <= operation.invoked) {
+                owed.insert(index(at));
+            }
+        }
+        owed
     }
 
     /// Whether a run has served a read, and had faults from all of which a correct store recovers by itself.

@@ -20,6 +20,8 @@ pub struct FaultRules {
     pub in_virtual_time: bool,
     /// Whether the run ends with the check that the nodes serve again.
     pub checks_recovery: bool,
+    /// Whether that check demands a response to every request of a run without faults.
+    pub needs_no_quorum: bool,
 }
 
 /// What a node does between two incarnations, while the run goes on.
