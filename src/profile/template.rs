@@ -193,6 +193,7 @@ fn explanation(rule: &Rule) -> Option<String> {
             "\"pn-counter\" to dialects".into(),
             "keep \"g-counter\" alone".into(),
         ),
+        Guarantee::PastDate => return None,
         Guarantee::Quorum => ("claim = \"quorum\"".into(), "claim = \"eventual\"".into()),
         Guarantee::ReplacedDisks => (
             "replace-disks = true".into(),

@@ -9,7 +9,7 @@ use sibcheck_driver::program_under_test::ProgramUnderTest;
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
 use sibcheck_results::{Condition, Setting, SubjectResult, exit::Failure};
 use sibcheck_simulator::{
-    plans::{Guarantee, Plan},
+    plans::{Date, Guarantee, Plan},
     simulation::FaultName,
     workloads::Dialect,
 };
@@ -25,7 +25,7 @@ use crate::{
     finding::PlanFinding,
     job::Job,
     profile::list,
-    settings::{FaultChanges, NamedDialect, PlanScope, PreparedProgram, Rule, Settings},
+    settings::{DATE_RULE, FaultChanges, NamedDialect, PlanScope, PreparedProgram, Rule, Settings},
     subjects::{program::SelectedProgram, replayer::Replayer},
 };
 
@@ -69,6 +69,13 @@ impl<'a> DialectSearch<'a> {
         let state = CampaignState::new(settings.shape.clone(), settings.levels(), seed);
         let mut engine = Plans::begin(context, rule, under_test, state, request.clone(), kept)?;
         engine.target.assumptions = settings.assumptions();
+        if prepared.details.declared.date.is_none() {
+            engine
+                .target
+                .assumptions
+                .guarantees
+                .push(Guarantee::PastDate);
+        }
         subject.set_isolation_check(settings.guesses().contains(&Guarantee::Isolation));
         Ok(Self {
             context,
@@ -87,6 +94,8 @@ impl<'a> DialectSearch<'a> {
         let mut progress = self.engine.progress();
         // It ends the check of all dialects, too.
         progress.has_certain_finding |= self.engine.target.campaign.error.is_some();
+        // All further runs would have the same date.
+        progress.has_certain_finding |= self.engine.target.is_date_wrong;
         progress
     }
 
@@ -260,7 +269,7 @@ fn add_inferences(
         ..Assumptions::default()
     };
     let used = inferred.used_by(&proof.shrunk.plan);
-    for rule in &settings.inferred {
+    for rule in settings.inferred.iter().copied().chain([&DATE_RULE]) {
         if needs.guarantees.contains(&rule.guarantee) {
             checked.basis.conditions.push(condition(rule, prepared));
         } else if used.contains(&rule.guarantee) {
@@ -305,6 +314,14 @@ fn condition(rule: &Rule, prepared: &PreparedProgram) -> Condition {
                     format!("dialects = [{dialect:?}]"),
                     format!("--dialect {dialect}"),
                 )
+            }
+            Guarantee::PastDate => {
+                let date = if holds {
+                    Date::default().to_string()
+                } else {
+                    "now".to_owned()
+                };
+                (format!("date = {date:?}"), format!("--date {date}"))
             }
             Guarantee::ReplacedDisks => (
                 format!("replace-disks = {holds}"),

@@ -51,6 +51,8 @@ pub(super) struct Plans<'a, S> {
     pub(super) assumptions: Assumptions,
     /// The guesses that its findings need.
     pub(super) refuted: Vec<Guarantee>,
+    /// Whether a finding was due to the default date, at which no further run would mean anything.
+    pub(super) is_date_wrong: bool,
     kept: KeptPlans<'a, S>,
     pool_folder: Option<PoolFolder>,
     /// Whether a node has failed. Each further failure would leave the node's folder behind.
@@ -92,6 +94,7 @@ impl<'a, S: Subject> Plans<'a, S> {
             under_test,
             assumptions: Assumptions::default(),
             refuted: Vec::new(),
+            is_date_wrong: false,
             kept,
             pool_folder: None,
             has_node_failure: false,
@@ -411,6 +414,7 @@ impl<S: Subject> Target for Plans<'_, S> {
             .account
             .add(Account::SHRINKING, proof.shrunk.tries, Duration::ZERO);
         self.refuted.extend(guesses);
+        self.is_date_wrong |= guesses.contains(&Guarantee::PastDate);
         if guesses.is_empty() {
             identity.causes = kept::identity(&first.observed).causes;
             identity.causes.extend(kept::anomalies(&*proof.run.history));
@@ -429,7 +433,7 @@ impl<S: Subject> Target for Plans<'_, S> {
 
     fn progress(&self) -> Progress {
         let mut progress = self.campaign.progress();
-        progress.is_finished |= self.has_node_failure;
+        progress.is_finished |= self.has_node_failure || self.is_date_wrong;
         progress
     }
 }

@@ -220,6 +220,9 @@ impl Draft {
                 .assumes
                 .extend(is_guessed.then_some(Guarantee::Recovery));
         }
+        if self.declared.date.is_none() {
+            setup.assumes.push(Guarantee::PastDate);
+        }
         Ok(scenario)
     }
 }

@@ -31,7 +31,7 @@ pub(crate) use options::{FaultChanges, NamedDialect, Period, Profile, StartDate,
 pub(crate) use probes::Probes;
 pub(crate) use resolved::Settings;
 pub(crate) use row::{Form, Row, Scope};
-pub(crate) use rules::Rule;
+pub(crate) use rules::{DATE_RULE, Rule};
 pub(crate) use sibcheck_importers::verify::ClaimOrLevel;
 pub(crate) use table::{FAULTS, HEADINGS, Options, ROWS};
 pub(crate) use validation::has_free_values;

@@ -59,7 +59,7 @@ impl Settings {
             match rule.guarantee {
                 Guarantee::Recovery => checks_recovery = true,
                 Guarantee::Quorum => shape.claim = Claim::Quorum,
-                Guarantee::Isolation => {}
+                Guarantee::Isolation | Guarantee::PastDate => {}
                 Guarantee::Decrements => shape.program = Some(Dialect::PN_COUNTER),
                 Guarantee::ReplacedDisks => replaces_disks = true,
                 Guarantee::Survives(fault) => faults.push(fault),
@@ -155,7 +155,7 @@ impl Settings {
         }) {
             match rule.guarantee {
                 Guarantee::Quorum => narrowed.shape.claim = narrowed.shape.usual_claim(),
-                Guarantee::Isolation => {}
+                Guarantee::Isolation | Guarantee::PastDate => {}
                 Guarantee::Decrements => narrowed.shape.program = Some(Dialect::G_COUNTER),
                 Guarantee::ReplacedDisks => narrowed.replaces_disks = false,
                 Guarantee::Recovery => narrowed.checks_recovery = false,

@@ -8,7 +8,9 @@ use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_engine::Inference::{self, Cheap, Full, Neutral};
 use sibcheck_simulator::{
     plans::{
-        Guarantee::{self, Decrements, Isolation, Quorum, Recovery, ReplacedDisks, Survives},
+        Guarantee::{
+            self, Decrements, Isolation, PastDate, Quorum, Recovery, ReplacedDisks, Survives,
+        },
         Shape, Time,
     },
     simulation::FaultName::{
@@ -158,6 +160,15 @@ const RULES: &[Rule] = &[
     },
 ];
 
+/// The guess behind every run in virtual time that has no declared date. Only a finding that needs it mentions it.
+pub(crate) const DATE_RULE: Rule = Rule {
+    guarantee: PastDate,
+    is_guess: true,
+    level: Neutral,
+    evidence: "runs begin in 2023 by default. The failure goes away at today's date",
+    applies: |_| false,
+};
+
 /// A program in one dialect, to which the rules are applied.
 pub(super) struct RuleInput<'a> {
     pub(super) options: &'a Options,
@@ -236,6 +247,7 @@ impl RuleInput<'_> {
             Decrements => {
                 self.is_detected && *self.dialect == Dialect::G_COUNTER && !shape.replica_monotonic
             }
+            PastDate => options.date.is_none(),
             Recovery => options.recovers.is_none() && can_recover(shape),
             Isolation => {
                 let transactions = shape.program.as_ref().and_then(Dialect::transactions);

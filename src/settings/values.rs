@@ -4,7 +4,6 @@ use std::{
     fmt,
     path::{Path, PathBuf},
     str::FromStr,
-    sync::LazyLock,
     time::Duration,
 };
 
@@ -32,16 +31,6 @@ impl fmt::Display for TimeMode {
     }
 }
 
-/// The date `now` in seconds since 1970, which is the same for all of a command.
-#[expect(
-    clippy::disallowed_types,
-    reason = "the user asks for it, and plans record it"
-)]
-static NOW: LazyLock<u64> = LazyLock::new(|| {
-    let elapsed = std::time::SystemTime::UNIX_EPOCH.elapsed();
-    elapsed.unwrap_or_default().as_secs()
-});
-
 impl fmt::Display for StartDate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.is_now {
@@ -58,7 +47,7 @@ impl FromStr for StartDate {
     fn from_str(text: &str) -> Result<Self, String> {
         let is_now = text == "now";
         let date = if is_now {
-            Date::from_unix_seconds(*NOW)
+            Ok(Date::now())
         } else {
             text.parse()
         };

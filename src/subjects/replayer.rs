@@ -14,7 +14,7 @@ use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
 use sibcheck_engine::SearchPolicy;
 use sibcheck_results::exit::Failure;
 use sibcheck_simulator::{
-    plans::{Guarantee, Plan, Time, Variables},
+    plans::{Date, Guarantee, Plan, Time, Variables},
     scenario::Scenario,
 };
 
@@ -116,6 +116,9 @@ impl Replayer {
                     named.dialect == sibcheck_simulator::workloads::Dialect::PN_COUNTER
                 })
             }
+            Guarantee::PastDate => options
+                .date
+                .is_none_or(|start| start.date != Date::default()),
             Guarantee::Recovery => options.recovers.is_none(),
             Guarantee::Quorum => !matches!(
                 options.claim,

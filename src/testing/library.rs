@@ -19,6 +19,7 @@ impl Check {
             || !self.declined_faults.is_empty()
             || self.recovers.is_some()
             || self.converges_within.is_some()
+            || self.date.is_some()
             || self.leave_out.is_some()
             || self.claim.is_some()
             || self.isolation.is_some()

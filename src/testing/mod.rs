@@ -101,6 +101,7 @@ pub struct Check {
     declined_faults: Vec<FaultName>,
     recovers: Option<bool>,
     converges_within: Option<Duration>,
+    date: Option<String>,
     leave_out: Option<String>,
     writable: Vec<PathBuf>,
     claim: Option<Claim>,
@@ -310,11 +311,12 @@ impl Check {
     fn refuse_settings_of_programs(&self) -> Result<(), Problem> {
         if self.recovers.is_some()
             || self.converges_within.is_some()
+            || self.date.is_some()
             || self.leave_out.is_some()
             || !self.writable.is_empty()
         {
             return Err(Problem::unknown(
-                "recovers, converges_within, leave_out and writable apply only to programs",
+                "recovers, converges_within, date, leave_out and writable apply only to programs",
             ));
         }
         self.log_patterns.first().map_or(Ok(()), |(rule, _)| {

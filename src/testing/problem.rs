@@ -112,6 +112,7 @@ fn settings_of(guarantee: Guarantee) -> Option<[String; 2]> {
         Guarantee::Isolation => ["STRICT_SERIALIZABLE", "READ_UNCOMMITTED"]
             .map(|level| format!(".isolation(Level::{level})")),
         Guarantee::Recovery => [true, false].map(|holds| format!(".recovers({holds})")),
+        Guarantee::PastDate => ["2023-11-14", "now"].map(|date| format!(".date({date:?})")),
         Guarantee::ReplacedDisks | Guarantee::Decrements => return None,
     })
 }

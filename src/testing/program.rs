@@ -62,6 +62,13 @@ impl Check {
         self
     }
 
+    /// The date at which the runs of a program begin, as `--date` takes it: `"now"` or `"2030-01-31"`.
+    #[must_use]
+    pub fn date(mut self, date: impl Into<String>) -> Self {
+        self.date = Some(date.into());
+        self
+    }
+
     /// The kinds of keys, values and requests that a program does not get, as `--leave-out` names them: `"all,cas"`. Unless
     /// they are given, a probe finds those that the program does not support.
     #[must_use]
@@ -80,7 +87,9 @@ impl Check {
     /// What the builder declares about a program.
     fn options(&self) -> Result<Options, Problem> {
         let leave_out = self.leave_out.as_deref().map(str::parse).transpose();
+        let date = self.date.as_deref().map(str::parse).transpose();
         let mut options = Options {
+            date: date.map_err(|why| Problem::unknown(format_args!("date: {why}")))?,
             nodes: self.nodes,
             clients: self.clients,
             ops: self.operations,

@@ -66,7 +66,7 @@ impl Assumptions {
         Ok(observed)
     }
 
-    /// The guarantees that a plan demands. Recovery is demanded by its run instead.
+    /// The guarantees that a plan demands. Recovery and the date are demanded by its run instead.
     pub fn used_by(&self, plan: &Plan) -> Vec<Guarantee> {
         let is_used = |guarantee: &Guarantee| {
             *guarantee == Guarantee::Quorum && plan.claim == Claim::Quorum
@@ -80,8 +80,8 @@ impl Assumptions {
         self.guarantees.iter().copied().filter(is_used).collect()
     }
 
-    /// Removes the guarantees from a failing plan that its failure does not need, and returns the others. This takes at
-    /// most three runs.
+    /// Removes the guarantees from a failing plan that its failure does not need, and returns the others. This mostly takes
+    /// one to four runs.
     #[must_use]
     pub fn needed_by(
         &self,
@@ -97,7 +97,7 @@ impl Assumptions {
         needed.guarantees.extend(
             self.guarantees
                 .iter()
-                .filter(|guarantee| **guarantee == Guarantee::Recovery),
+                .filter(|guarantee| matches!(guarantee, Guarantee::Recovery | Guarantee::PastDate)),
         );
         needed.narrow(subject, plan, observed);
         needed
@@ -129,17 +129,12 @@ impl Assumptions {
     /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder
     /// one, which is no more certain.
     pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
-        let assumes_decrements = self.guarantees.contains(&Guarantee::Decrements)
-            && needs_decrements(subject, plan, observed);
-        self.guarantees
-            .retain(|guarantee| *guarantee != Guarantee::Decrements);
+        let assumes_decrements =
+            self.remove(Guarantee::Decrements) && needs_decrements(subject, plan, observed);
         let assumes_isolation =
-            self.guarantees.contains(&Guarantee::Isolation) && isolation::narrow(plan, observed);
-        self.guarantees
-            .retain(|guarantee| *guarantee != Guarantee::Isolation);
-        let assumes_recovery = self.guarantees.contains(&Guarantee::Recovery);
-        self.guarantees
-            .retain(|guarantee| *guarantee != Guarantee::Recovery);
+            self.remove(Guarantee::Isolation) && isolation::narrow(plan, observed);
+        let assumes_recovery = self.remove(Guarantee::Recovery);
+        let assumes_date = self.remove(Guarantee::PastDate);
         self.narrow_plan(subject, plan, observed);
         self.guarantees
             .extend(assumes_decrements.then_some(Guarantee::Decrements));
@@ -150,9 +145,19 @@ impl Assumptions {
         if assumes_recovery && observed.lacks_recovery() {
             self.guarantees.push(Guarantee::Recovery);
         }
+        if assumes_date && subject.fails_only_in_the_past(plan) {
+            self.guarantees.insert(0, Guarantee::PastDate);
+        }
     }
 
-    /// Does that for the faults and the claim.
+    /// Removes a guarantee, and returns whether it was assumed.
+    fn remove(&mut self, guarantee: Guarantee) -> bool {
+        let was_assumed = self.guarantees.contains(&guarantee);
+        self.guarantees.retain(|other| *other != guarantee);
+        was_assumed
+    }
+
+    /// Narrows the assumed faults and the claim.
     fn narrow_plan(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut ObservedRun) {
         let is_claim = |guarantee: &Guarantee| *guarantee == Guarantee::Quorum;
         let lacks_recovery = observed.lacks_recovery();

@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_engine::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
-    plans::{Plan, Shape, Time, neighbours},
+    plans::{Guarantee, Plan, Shape, Time, neighbours},
     runner::Shortfall,
     simulation::FaultName,
 };
@@ -211,8 +211,12 @@ impl KeptRun {
         let guarantee = self.plan.setup.assumes.first()?;
         let breach = self.observed.breach.as_ref();
         let label = breach.map_or_default(|breach| format!(": {}", breach.label()));
+        let remedy = match guarantee {
+            Guarantee::PastDate => "; pass --date now",
+            _ => "",
+        };
         Some(format!(
-            "fails only under {guarantee}, which no profile declares{label}"
+            "fails only under {guarantee}, which no profile declares{label}{remedy}"
         ))
     }
 }

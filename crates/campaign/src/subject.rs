@@ -123,6 +123,11 @@ pub trait Subject: Planner + Sync {
         None
     }
 
+    /// Whether a plan that has failed at the default date passes at today's, and not just on any other day.
+    fn fails_only_in_the_past(&self, _plan: &Plan) -> bool {
+        false
+    }
+
     /// Discards the assumptions that were learned during shrinking.
     fn end_of_shrinking(&self) {}
 

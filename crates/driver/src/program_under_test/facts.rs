@@ -10,7 +10,7 @@ use sibcheck_campaign::add_counts;
 use sibcheck_process::Leaks;
 use sibcheck_simulator::{
     nodes::Processes as _,
-    plans::{Plan, Time},
+    plans::{Date, Plan, Time},
     runner::{Behaviours, Run},
     simulation::Nanos,
 };
@@ -54,6 +54,8 @@ pub struct ProgramFacts {
     pub(super) actions: BTreeSet<(u32, String)>,
     /// For each action with a response, the text of an error, unless any response was none.
     pub(super) action_errors: BTreeMap<String, Option<String>>,
+    /// The date of the next run, if not that of the setup.
+    pub(super) date: Option<Date>,
     /// Whether the next run is a probe.
     pub(super) is_probe: bool,
     /// Whether the next run watches the files of its nodes.
@@ -71,6 +73,7 @@ impl ProgramFacts {
             tolerated: self.tolerated.without_counts().into(),
             real_time_because: self.real_time_because.clone(),
             needed_wait: self.needed_wait,
+            date: self.date,
             is_probe: self.is_probe,
             watches_files: self.watches_files,
             ..Self::default()

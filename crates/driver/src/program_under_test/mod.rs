@@ -4,6 +4,7 @@
 mod command;
 mod contention;
 mod crash_sites;
+mod dates;
 mod experiments;
 mod facts;
 mod log_checks;

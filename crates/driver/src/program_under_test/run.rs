@@ -137,7 +137,9 @@ impl ProgramUnderTest {
     /// Sets the machine of a run's nodes, how they are scheduled, and for how long.
     fn set_up(&self, nodes: &mut External, plan: &Plan, purpose: Purpose, known: &ProgramFacts) {
         let is_probe = known.is_probe;
-        nodes.use_machine(&self.setup.machine(), plan, is_probe);
+        let mut machine = self.setup.machine();
+        machine.date = known.date.unwrap_or(machine.date);
+        nodes.use_machine(&machine, plan, is_probe);
         if known.watches_files {
             nodes.watch_files();
         }

@@ -215,6 +215,10 @@ impl Subject for ProgramUnderTest {
         }
     }
 
+    fn fails_only_in_the_past(&self, plan: &Plan) -> bool {
+        self.depends_on_date(plan)
+    }
+
     /// Shrinking does not wait for timers, so the program may seem to have none. The next wait uses the full timeout.
     fn end_of_shrinking(&self) {
         self.with_stats(|stats| stats.tolerated.expect_timers());

@@ -1,6 +1,6 @@
 //! The machine on which the nodes of a program run: its date, its speed, and their environment.
 
-use std::{collections::BTreeMap, fmt, str::FromStr, time::Duration};
+use std::{collections::BTreeMap, fmt, str::FromStr, sync::LazyLock, time::Duration};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -106,12 +106,42 @@ impl Default for Date {
 const EXPECTED_DATE: &str =
     "expected a date in UTC from 1970 to 2199, as in 2030-01-31 or 2030-01-31T12:00:00Z";
 
+/// The seconds from the start of 1970 to the first use of the real date.
+#[expect(
+    clippy::disallowed_types,
+    reason = "only the real date tells whether ours is to blame, and plans record the one they use"
+)]
+static NOW: LazyLock<u64> = LazyLock::new(|| {
+    let elapsed = std::time::SystemTime::UNIX_EPOCH.elapsed();
+    elapsed.unwrap_or_default().as_secs()
+});
+
+/// The seconds of a day.
+const DAY: u64 = 86_400;
+
 impl Date {
+    /// The real date. It stays the same for this process.
+    pub fn now() -> Self {
+        Self(MAX_DATE.min(*NOW))
+    }
+
+    /// The days from the real date on, each at the default time of day. Only the day distinguishes them from the default.
+    pub fn coming_days() -> impl Iterator<Item = Self> {
+        let first = Self::default().0;
+        let passed = Self::now().0.saturating_sub(first).div_ceil(DAY);
+        (passed..).map(move |day| Self(MAX_DATE.min(first + day * DAY)))
+    }
+
+    /// The days after the default date, each at the same time of day.
+    pub fn days_after_default() -> impl Iterator<Item = Self> {
+        (1..).map(|day| Self(Self::default().0 + day * DAY))
+    }
+
     /// The date this many seconds after the start of 1970.
     ///
     /// # Errors
     /// If it is after the year 2199.
-    pub fn from_unix_seconds(seconds: u64) -> Result<Self, &'static str> {
+    fn from_unix_seconds(seconds: u64) -> Result<Self, &'static str> {
         (seconds <= MAX_DATE)
             .then_some(Self(seconds))
             .ok_or(EXPECTED_DATE)

@@ -130,6 +130,8 @@ pub enum Guarantee {
     Recovery,
     /// It is a counter that can also decrease.
     Decrements,
+    /// It works at the date at which runs begin by default, which is in the past.
+    PastDate,
 }
 
 impl Guarantee {
@@ -147,6 +149,7 @@ impl fmt::Display for Guarantee {
             Self::ReplacedDisks => f.write_str("the fault disk-loss or old-disk"),
             Self::Recovery => f.write_str("the promise to recover and respond"),
             Self::Decrements => f.write_str("negative additions"),
+            Self::PastDate => f.write_str("a date in the past"),
             Self::Survives(fault) => write!(f, "the fault {}", fault.name()),
         }
     }
