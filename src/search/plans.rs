@@ -7,7 +7,8 @@ use sibcheck_base::{
     outside::{self, Outside},
 };
 use sibcheck_campaign::{
-    Assumptions, Breach, Campaign, CampaignState, FailureOrigin, FirstFailure, Subject, kept,
+    Assumptions, Breach, Campaign, CampaignState, FailureOrigin, FirstFailure, Purpose, Subject,
+    kept,
     schedule::{ScheduleRequest, Sizes},
 };
 use sibcheck_engine::{
@@ -15,7 +16,7 @@ use sibcheck_engine::{
     StopRule, Target,
 };
 use sibcheck_results::{Basis, SubjectResult, exit::Failure};
-use sibcheck_simulator::plans::{Guarantee, Shape};
+use sibcheck_simulator::plans::{Guarantee, Plan, Shape};
 
 use super::{SearchContext, kept::KeptPlans, pool_folder::PoolFolder};
 use crate::{
@@ -215,6 +216,40 @@ impl<'a, S: Subject> Plans<'a, S> {
         }
     }
 
+    /// Runs the plan of a probe in which a node has failed without any fault. No other run may have the time to show that.
+    fn repeat_failed_probe(&mut self) -> Option<PlanFailure<S>> {
+        let subject = &*self.under_test.subject;
+        let shape = &self.campaign.state().shape;
+        let plan = Plan {
+            // A probe may demand more than the program promises.
+            claim: shape.claim,
+            replica_monotonic: shape.replica_monotonic,
+            ..subject.take_failed_probe()?
+        };
+        if plan.time != shape.time || plan.nodes != shape.nodes || plan.program != shape.program {
+            return None;
+        }
+        let observed = subject.run(&plan, Purpose::Search).ok()?;
+        observed.breakdown()?.node_failure()?;
+        let first = FirstFailure {
+            seed: self.campaign.state().seed,
+            plan,
+            observed,
+            command: String::new(),
+        };
+        #[cfg(feature = "programs")]
+        let first = FirstFailure {
+            command: self.context.job.to_string(),
+            ..first
+        };
+        self.campaign.count_failure(&first);
+        Some(PlanFailure {
+            first,
+            needs: Assumptions::default(),
+            kept: None,
+        })
+    }
+
     /// Saves the first run of the lowest fault level.
     fn save_first(&self) -> Result<PathBuf, String> {
         let campaign = &self.campaign;
@@ -339,6 +374,9 @@ impl<S: Subject> Target for Plans<'_, S> {
 
     /// Runs the queued rounds, however long that takes: to stop by the clock would change the order of runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
+        if let Some(failure) = self.repeat_failed_probe() {
+            return Ok(vec![failure]);
+        }
         let SearchContext { job, observer } = self.context;
         let has_total = job.policy().plans_runs && !self.campaign.request().runs.is_empty();
         let mut on_run = observer.begin_runs(

@@ -123,6 +123,11 @@ pub trait Subject: Planner + Sync {
         None
     }
 
+    /// Takes the plan of a probe in which a node has failed before any fault, without its faults.
+    fn take_failed_probe(&self) -> Option<Plan> {
+        None
+    }
+
     /// Whether a plan that has failed at the default date passes at today's, and not just on any other day.
     fn fails_only_in_the_past(&self, _plan: &Plan) -> bool {
         false

@@ -69,6 +69,8 @@ pub struct ProgramUnderTest {
     pub setup: Setup,
     /// The nodes that have died in its experiments.
     pub probe_deaths: ProbeDeaths,
+    /// See [`Subject::take_failed_probe`].
+    failed_probe: Mutex<Option<Plan>>,
     /// The patterns for the logs of its runs. Experiments have none: the runs have their faults, too.
     pub log_checks: LogChecks,
     logging: Option<Logging>,
@@ -108,6 +110,7 @@ impl ProgramUnderTest {
             schedule: Pacing::default(),
             setup: Setup::of_program(),
             probe_deaths: ProbeDeaths::default(),
+            failed_probe: Mutex::default(),
             log_checks: LogChecks::default(),
             logging: None,
             is_annotated: false,

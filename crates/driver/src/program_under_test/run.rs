@@ -12,6 +12,7 @@ use std::{
 use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
+    registry::lock,
     time::nanos,
 };
 use sibcheck_campaign::{
@@ -199,6 +200,7 @@ impl ProgramUnderTest {
     /// The first failure of a node. That of a busy machine is entered in the run instead.
     fn failure_of(
         &self,
+        plan: &Plan,
         nodes: &External,
         run: &mut runner::Run,
         is_probe: bool,
@@ -213,6 +215,10 @@ impl ProgramUnderTest {
         if is_probe && !had_faults {
             self.probe_deaths
                 .record(&failure, nodes.status.last_request());
+            lock(&self.failed_probe).get_or_insert_with(|| Plan {
+                faults: Vec::new(),
+                ..plan.clone()
+            });
         }
         Some(failure)
     }
@@ -254,7 +260,7 @@ impl ProgramUnderTest {
             *behaviours = recording.behaviours(plan.nodes, &nodes);
         }
         let counts = ProgramFacts::of_nodes(&nodes, plan, &recorded.run);
-        let failure = self.failure_of(&nodes, &mut recorded.run, stats.is_probe);
+        let failure = self.failure_of(plan, &nodes, &mut recorded.run, stats.is_probe);
         let breach = gravest(failure, log_violation, &recorded.run);
         let is_interrupted = breach
             .as_ref()

@@ -215,6 +215,10 @@ impl Subject for ProgramUnderTest {
         }
     }
 
+    fn take_failed_probe(&self) -> Option<Plan> {
+        lock(&self.failed_probe).take()
+    }
+
     fn fails_only_in_the_past(&self, plan: &Plan) -> bool {
         self.depends_on_date(plan)
     }
