@@ -18,7 +18,11 @@ const MAX_NOTE_LENGTH: usize = 400;
 pub fn notes(checked: &dyn AnyCheckedHistory, trace: &[TraceEvent]) -> Vec<String> {
     let mut notes = on_files(checked, trace);
     notes.extend(first_thread_error(trace, i64::MAX));
-    notes.extend(trace::annotations(trace, AnnotationKind::Limit).map(|limit| limit.text.clone()));
+    for limit in trace::annotations(trace, AnnotationKind::Limit) {
+        if !notes.contains(&limit.text) {
+            notes.push(limit.text.clone());
+        }
+    }
     let omitted =
         trace::messages(trace).filter(|event| event.is_omitted && event.fate == Fate::Sent);
     let abridged = omitted.count() as u64;

@@ -94,7 +94,7 @@ use sibcheck_stores::{Key, Store};
 use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
-    simulation::{Fault, FaultName, Nanos, NetworkPlan},
+    simulation::{Fault, FaultName, Nanos, NetworkPlan, SECOND},
     workloads::{
         Dialect, Topology, WorkloadName,
         collections::{Messages, TransactionOptions},
@@ -303,14 +303,22 @@ impl Plan {
     /// runs whose settings are valid alone but endless together, such as an hour to settle with anti-entropy
     /// every 100 µs. O(steps).
     pub fn max_events(&self) -> u64 {
+        self.max_events_with_wait(Nanos::ZERO)
+    }
+
+    /// That limit for a run whose nodes also get this much time to converge.
+    pub(crate) fn max_events_with_wait(&self, wait: Nanos) -> u64 {
         /// Timers and their messages while no client is active: enough for more than an hour with the
         /// anti-entropy of generated plans.
         const EACH_NODE: u64 = 500_000;
         const EACH_OPERATION: u64 = 2_000;
+        /// The same for each second of a scenario or of the wait.
+        const EACH_SECOND: u64 = 2_000;
         /// Some minutes.
         const MAX_EVENTS: u64 = 500_000_000;
         let operations = EACH_OPERATION.saturating_mul(self.operations() as u64);
-        let each_node = operations.saturating_add(EACH_NODE);
+        let seconds = (self.scenario_ns.unwrap_or_default() + wait).0 / SECOND;
+        let each_node = operations.saturating_add(EACH_NODE + seconds * EACH_SECOND);
         each_node.saturating_mul(self.nodes.into()).min(MAX_EVENTS)
     }
 

@@ -72,6 +72,7 @@ impl<M: Clone> Recording<M> {
                     let how = 2 * *fate as u64 + u64::from(matches!(peer, Address::Client(_)));
                     (node, mixed(nodes.message_class(message), how))
                 }
+                RecordedEvent::Gap(_) => continue,
                 RecordedEvent::Node(node, change) => {
                     let class = match change {
                         NodeChange::Death(_) | NodeChange::Stop => 1,

@@ -397,6 +397,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             Simulation::new(plan.nodes, &plan.network, &plan.faults)
         };
         let cluster = Cluster::new(nodes, simulation);
+        let long_wait = cluster.capabilities.long_wait.unwrap_or_default();
         Self {
             plan,
             quiet_period: cluster.capabilities.quiet_period,
@@ -421,7 +422,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             operation_owners: Vec::with_capacity(capacity),
             planned: 0,
             first_final_read: 0,
-            max_events: plan.max_events(),
+            max_events: plan.max_events_with_wait(long_wait.expected),
             until: None,
             steps: Vec::with_capacity(capacity),
             healed: Nanos::ZERO,

@@ -7,7 +7,7 @@ use sibcheck_checkers::history::Name;
 use crate::{
     nodes::{StateChange, TraceFormat},
     simulation::{Address, RecordedEvent, TraceEntry},
-    trace::{MessageEvent, StateEvent, TraceEvent},
+    trace::{Annotation, AnnotationKind, MessageEvent, StateEvent, TraceEvent},
 };
 
 /// Once the messages of a trace have this length, it omits long ones. A storm of them would otherwise fill gigabytes.
@@ -16,7 +16,10 @@ const FULL_TEXT_BYTES: usize = 32 << 20;
 /// The longest message that is never omitted.
 const SHORT_MESSAGE_BYTES: usize = 256;
 
-/// All messages of a run, and all starts and stops of its nodes.
+/// What a report says where a trace has a gap.
+const GAP: &str = "the trace omits messages between nodes that had long had no request or fault";
+
+/// The messages of a run, and all starts and stops of its nodes.
 #[derive(Clone, Debug)]
 pub struct Recording<M>(pub(super) Vec<TraceEntry<M>>);
 
@@ -54,6 +57,13 @@ impl<M: Clone> Recording<M> {
                     event,
                     node: name(Address::Node(node)),
                 },
+                RecordedEvent::Gap(node) => TraceEvent::Annotation(Annotation {
+                    kind: AnnotationKind::Limit,
+                    ns: at.0.cast_signed(),
+                    node: name(Address::Node(node)).to_string(),
+                    sender: None,
+                    text: GAP.to_owned(),
+                }),
                 RecordedEvent::Message {
                     fate,
                     number,

@@ -49,6 +49,7 @@ use self::{
     nemesis::{Epoch, Nemesis},
     network::{Arrival, MessageTag, Network, SendOutcome},
     queue::Queue,
+    trace::Trace,
 };
 
 /// The limit for the sum of all drifts of one clock, in parts per million: a clock never stops.
@@ -234,7 +235,7 @@ pub struct Simulation<M> {
     /// Set by [`Simulation::heal`]: no more faults begin.
     healed: bool,
     /// The message trace, if it is being recorded.
-    trace: Option<Vec<TraceEntry<M>>>,
+    trace: Option<Trace<M>>,
 }
 
 impl<M: Clone> Simulation<M> {
@@ -274,24 +275,10 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
-    /// Starts recording the message trace.
-    pub fn record(&mut self) {
-        self.trace.get_or_insert_default();
-    }
-
-    /// Takes the trace recorded since [`Simulation::record`], and stops recording.
-    pub fn take_trace(&mut self) -> Vec<TraceEntry<M>> {
-        self.trace.take().unwrap_or_default()
-    }
-
-    fn note(&mut self, what: RecordedEvent<M>) {
-        if let Some(trace) = &mut self.trace {
-            trace.push(TraceEntry { at: self.now, what });
-        }
-    }
-
     fn note_node(&mut self, node: u32, change: NodeChange) {
-        self.note(RecordedEvent::Node(node, change));
+        if let Some(trace) = &mut self.trace {
+            trace.add(self.now, RecordedEvent::Node(node, change));
+        }
     }
 
     fn note_message(
@@ -301,15 +288,19 @@ impl<M: Clone> Simulation<M> {
         to: Address,
         message: &M,
     ) {
-        if self.trace.is_some() {
-            let message = message.clone();
-            self.note(RecordedEvent::Message {
-                fate,
-                number: tag.map(MessageTag::number),
-                from,
-                to,
-                message,
-            });
+        let Some(trace) = &mut self.trace else {
+            return;
+        };
+        let event = || RecordedEvent::Message {
+            fate,
+            number: tag.map(MessageTag::number),
+            from,
+            to,
+            message: message.clone(),
+        };
+        match (from, to) {
+            (Address::Node(sender), Address::Node(_)) => trace.add_between(self.now, sender, event),
+            _ => trace.add(self.now, event()),
         }
     }
 
@@ -644,6 +635,9 @@ impl<M: Clone> Simulation<M> {
     fn switch_fault(&mut self, index: usize, begins: bool) -> Option<SimulationEvent<M>> {
         if begins && self.healed {
             return None;
+        }
+        if let Some(trace) = &mut self.trace {
+            trace.wake(self.now);
         }
         if begins && let Some((moment, fault)) = self.nemesis.unresolved_leader_fault(index) {
             if let Some(moment) = moment {
@@ -1079,6 +1073,7 @@ mod tests {
                     format!("{} {fate:?} {message}", traced.at.0)
                 }
                 RecordedEvent::Node(node, change) => format!("{} {change:?} {node}", traced.at.0),
+                RecordedEvent::Gap(_) => "gap".to_owned(),
             })
             .collect();
         let expected = [

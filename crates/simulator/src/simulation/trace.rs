@@ -5,16 +5,75 @@ use sibcheck_base::time::Nanos;
 
 use super::{Address, Death, Simulation};
 
+/// The trace leaves messages out once clients and faults have done nothing for this long, and for this many entries.
+const MAX_IDLE_TIME: Nanos = Nanos::from_millis(10_000);
+const MAX_IDLE_ENTRIES: usize = 5_000;
+
+/// The trace of a run while it is recorded.
+pub(super) struct Trace<M> {
+    entries: Vec<TraceEntry<M>>,
+    /// The time and the number of entries when a client or a fault last did anything.
+    idle_since: (Nanos, usize),
+    /// Whether it has left out a message since then.
+    has_gap: bool,
+}
+
+impl<M> Trace<M> {
+    /// Notes that a client or a fault acts.
+    pub(super) const fn wake(&mut self, now: Nanos) {
+        self.idle_since = (now, self.entries.len());
+        self.has_gap = false;
+    }
+
+    /// Adds an event that is not a message between nodes.
+    pub(super) fn add(&mut self, at: Nanos, what: RecordedEvent<M>) {
+        self.entries.push(TraceEntry { at, what });
+        self.wake(at);
+    }
+
+    /// Adds an event of a message from this node to another, unless the cluster has long been left alone.
+    pub(super) fn add_between(
+        &mut self,
+        at: Nanos,
+        sender: u32,
+        event: impl FnOnce() -> RecordedEvent<M>,
+    ) {
+        let (time, length) = self.idle_since;
+        let what = if at < time + MAX_IDLE_TIME || self.entries.len() < length + MAX_IDLE_ENTRIES {
+            event()
+        } else if std::mem::replace(&mut self.has_gap, true) {
+            return;
+        } else {
+            RecordedEvent::Gap(sender)
+        };
+        self.entries.push(TraceEntry { at, what });
+    }
+}
+
 impl<M> Simulation<M> {
+    /// Starts recording the message trace.
+    pub fn record(&mut self) {
+        self.trace.get_or_insert(Trace {
+            entries: Vec::new(),
+            idle_since: (self.now, 0),
+            has_gap: false,
+        });
+    }
+
+    /// Takes the trace recorded since [`Simulation::record`], and stops recording.
+    pub fn take_trace(&mut self) -> Vec<TraceEntry<M>> {
+        self.trace.take().map_or_default(|trace| trace.entries)
+    }
+
     /// The number of entries that the trace has so far.
     pub(crate) fn trace_length(&self) -> usize {
-        self.trace.as_ref().map_or(0, Vec::len)
+        self.trace.as_ref().map_or(0, |trace| trace.entries.len())
     }
 
     /// Drops the later entries of the trace.
     pub(crate) fn truncate_trace(&mut self, length: usize) {
         if let Some(trace) = &mut self.trace {
-            trace.truncate(length);
+            trace.entries.truncate(length);
         }
     }
 }
@@ -46,6 +105,8 @@ pub enum RecordedEvent<M> {
     },
     /// Something happened to this node.
     Node(u32, NodeChange),
+    /// From a message of this node on, those between nodes are left out until a client or a fault acts.
+    Gap(u32),
 }
 
 /// What a fault does to a node.
