@@ -1,10 +1,13 @@
 //! Lets a loop that never blocks finish its work before time passes for it.
 //!
 //! `polling.rs` and `watchers.rs` make each turn of such a loop block for milliseconds. A loop that takes one item from a queue in
-//! each turn would then miss its own deadlines. So after input or output it first gets turns that take no time: twice as many as
-//! have ever led from input to output. Unanswered input adds a reserve, which halves whenever it was of no use.
+//! each turn would then miss its own deadlines. So whatever may give it work also gives it turns that take no time: input, output,
+//! or a call of another thread. It gets twice as many as have ever led from input to output. Unanswered input adds a reserve,
+//! which halves whenever it was of no use.
 //!
 //! A turn is a call that stops the thread. Output is seen only when the program is idle, so some turns block for a moment.
+
+use std::collections::BTreeSet;
 
 use sibcheck_base::node_clock::RunTimeNs;
 
@@ -32,14 +35,18 @@ pub(super) enum Turn {
 /// The free turns of a program.
 #[derive(Debug)]
 pub(super) struct FreeTurns {
-    /// The turns since the latest input or output, and how many of them are free.
+    /// The threads that have been in such a loop.
+    loops: BTreeSet<i32>,
+    /// Whether another thread has made a call since the latest grant.
+    have_others_run: bool,
+    /// The turns since the latest grant, and how many of them are free.
     taken: u32,
     granted: u32,
     /// The turn of the next look.
     next_look: u32,
     /// Whether the latest turn was a look.
     is_looking: bool,
-    /// Whether the turns follow input that has had no output yet.
+    /// Whether the latest input has had no output yet.
     awaits_output: bool,
     /// The most turns that have led from input to output.
     needed: u32,
@@ -49,6 +56,8 @@ pub(super) struct FreeTurns {
 impl Default for FreeTurns {
     fn default() -> Self {
         Self {
+            loops: BTreeSet::new(),
+            have_others_run: false,
             taken: 0,
             granted: 0,
             next_look: 0,
@@ -61,8 +70,19 @@ impl Default for FreeTurns {
 }
 
 impl FreeTurns {
-    /// Counts a turn of a loop that would be slowed down.
-    pub(super) fn take(&mut self) -> Turn {
+    /// Notes a call of any thread.
+    pub(super) fn on_call(&mut self, tid: i32) {
+        self.have_others_run |= !self.loops.is_empty() && !self.loops.contains(&tid);
+    }
+
+    /// Forgets a thread that has ended.
+    pub(super) fn remove(&mut self, tid: i32) {
+        self.loops.remove(&tid);
+    }
+
+    /// Counts a turn of a thread whose loop would be slowed down.
+    pub(super) fn take(&mut self, tid: i32) -> Turn {
+        self.loops.insert(tid);
         self.is_looking = false;
         if self.taken >= self.granted {
             return Turn::Slow;
@@ -78,21 +98,29 @@ impl FreeTurns {
 
     /// Notes that the program is idle after so many lines of input and output.
     pub(super) fn on_idle(&mut self, inputs: usize, outputs: usize) {
-        let is_over = self.taken > 0 && !self.is_looking;
+        let is_used_up = self.granted > 0 && self.taken >= self.granted;
         if self.awaits_output && outputs > 0 {
             self.needed = self.needed.max(self.taken);
-        } else if self.awaits_output && self.taken >= self.granted {
+        } else if self.awaits_output && is_used_up {
             self.reserve /= 2;
+        }
+        if self.taken > 0 && !self.is_looking {
+            // The loop has used them all, or has blocked by itself.
+            (self.taken, self.granted) = (0, 0);
         }
         if inputs > 0 || outputs > 0 {
             self.awaits_output = inputs > outputs;
-            let reserve = if self.awaits_output { self.reserve } else { 0 };
-            self.granted = MAX_TURNS.min(2 * self.needed + reserve);
-            (self.taken, self.next_look) = (0, MIN_UNSEEN_TURNS);
-        } else if is_over {
-            // The loop has used them all, or has blocked by itself.
-            (self.taken, self.granted, self.awaits_output) = (0, 0, false);
+            self.grant();
+        } else if self.have_others_run && self.granted == 0 {
+            self.grant();
         }
+    }
+
+    fn grant(&mut self) {
+        let reserve = if self.awaits_output { self.reserve } else { 0 };
+        self.granted = MAX_TURNS.min(2 * self.needed + reserve);
+        (self.taken, self.next_look) = (0, MIN_UNSEEN_TURNS);
+        self.have_others_run = false;
     }
 }
 
@@ -106,7 +134,7 @@ mod tests {
         turns.on_idle(1, 0);
         let (mut count, mut outputs) = (0, 0);
         loop {
-            let turn = turns.take();
+            let turn = turns.take(1);
             if turn != Turn::Free {
                 turns.on_idle(0, std::mem::take(&mut outputs));
             }
@@ -137,11 +165,16 @@ mod tests {
     }
 
     #[test]
-    fn a_loop_that_sleeps_by_itself_gives_its_turns_up() {
+    fn a_loop_that_sleeps_by_itself_gives_its_turns_up_until_another_thread_runs() {
         let mut turns = FreeTurns::default();
         turns.on_idle(1, 0);
-        assert_eq!(turns.take(), Turn::Free);
+        assert_eq!(turns.take(1), Turn::Free);
         turns.on_idle(0, 0);
-        assert_eq!(turns.take(), Turn::Slow);
+        assert_eq!(turns.take(1), Turn::Slow);
+        for (caller, turn) in [(1, Turn::Slow), (2, Turn::Free)] {
+            turns.on_call(caller);
+            turns.on_idle(0, 0);
+            assert_eq!(turns.take(1), turn);
+        }
     }
 }

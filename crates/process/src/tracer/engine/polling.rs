@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use sibcheck_base::node_clock::{NodeClock, RunTimeNs};
 
 use super::{
-    free_turns::{FreeTurns, LOOK, Turn},
+    free_turns::{LOOK, Turn},
     timeout::Timeout,
 };
 
@@ -114,12 +114,16 @@ pub(super) struct Polling {
 
 impl Polling {
     /// Counts a poll. Returns how long it has to block, if at all.
-    pub(super) fn on_poll(&mut self, kind: PollKind, turns: &mut FreeTurns) -> Option<RunTimeNs> {
+    pub(super) fn on_poll(
+        &mut self,
+        kind: PollKind,
+        take_turn: impl FnOnce() -> Turn,
+    ) -> Option<RunTimeNs> {
         if self.selects >= MAX_SELECTS {
             self.empty_polls.get_or_insert(0);
         }
         if let Some(count) = self.empty_polls {
-            let turn = turns.take();
+            let turn = take_turn();
             self.is_looking = turn == Turn::Look;
             return match turn {
                 Turn::Free => None,

@@ -337,6 +337,7 @@ impl Tracer {
     fn remove_thread(&mut self, tid: i32) {
         self.threads.remove(tid);
         self.pollers.remove(tid);
+        self.free_turns.remove(tid);
         self.work.finish(tid);
         self.futexes.remove(tid);
         self.pending_stops.remove(&tid);

@@ -58,7 +58,7 @@ impl Watchers {
         if std::mem::take(&mut own.has_paused) {
             return None;
         }
-        let pause = match turns.take() {
+        let pause = match turns.take(tid) {
             Turn::Free => return None,
             Turn::Look => LOOK,
             Turn::Slow => {

@@ -236,6 +236,7 @@ impl Tracer {
     }
 
     fn dispatch(&mut self, mut call: Call) -> nix::Result<()> {
+        self.free_turns.on_call(call.tid);
         let action = if is_32_bit_call(&call)? {
             self.leaks.calls.insert(SYSCALLS_32_BIT);
             self.with_storage(|storage| storage.mark_unknown(SYSCALLS_32_BIT.to_owned()));
