@@ -5,7 +5,7 @@
 
 use std::{ops::ControlFlow, time::Duration};
 
-use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_base::{outside::Outside, stopwatch::Stopwatch};
 use sibcheck_checkers::{
     AnyCheckedHistory, Claim, Outcome,
     history::{FaultKind, FaultRecord, Status},
@@ -13,11 +13,11 @@ use sibcheck_checkers::{
 use sibcheck_engine::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
     plans::{Guarantee, Plan, Shape, Time, neighbours},
-    runner::Shortfall,
+    runner::{Shortfall, Stall},
     simulation::FaultName,
 };
 
-use super::{Assumptions, CheckedRun, ObservedRun, Purpose, Repeats, RunError, Subject};
+use super::{Assumptions, Breach, CheckedRun, ObservedRun, Purpose, Repeats, RunError, Subject};
 
 pub use crate::failure::NODE_FAILURE;
 
@@ -210,7 +210,10 @@ impl KeptRun {
     fn condition(&self) -> Option<String> {
         let guarantee = self.plan.setup.assumes.first()?;
         let breach = self.observed.breach.as_ref();
-        let label = breach.map_or_default(|breach| format!(": {}", breach.label()));
+        let label = breach.map_or_default(|breach| match breach {
+            Breach::Stall(Stall::Unanswered(clause)) => format!(": {}", Outside(clause)),
+            breach => format!(": {}", breach.label()),
+        });
         let remedy = match guarantee {
             Guarantee::PastDate => "; pass --date now",
             _ => "",
