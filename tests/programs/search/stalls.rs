@@ -35,7 +35,7 @@ fn a_hung_cluster_gets_one_round_of_final_reads_at_once() {
     }
     let folder = empty_folder("stalls-hung");
     let flags = format!(
-        "{REGISTERS} --period 100ms --recovery none --faults none --ops 60 --keys 5 --runs 1"
+        "{REGISTERS} --period 100ms --recovery none --faults none --ops 60 --keys 5 --runs 1 --converges-within 1s"
     );
     let failure = check_as_json(&folder, "Hangs", &flags, 4)["stores"][0]["failure"].take();
     assert!(

@@ -8,6 +8,7 @@ mod default_options;
 mod evidence;
 mod harness_effects;
 mod known_marks;
+mod late_nodes;
 mod layouts;
 mod rust_tests;
 mod shortfalls;

@@ -10,8 +10,8 @@ use crate::{
     workloads::Workload,
 };
 
-/// The cost after which a long wait is cut short, in events. A program in Python needs about two CPU seconds for that many.
-const MAX_COST: u64 = 30_000;
+/// The cost after which a long wait is cut short, in events. A program in Python needs two to three CPU seconds for that many.
+const MAX_COST: u64 = 25_000;
 
 /// A wait ends when less of its cost is left than this, since a further pause would be too short to matter.
 const MIN_COST_LEFT: u64 = MAX_COST / 10;

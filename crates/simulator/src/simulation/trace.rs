@@ -193,3 +193,28 @@ impl Fate {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_idle_cluster_adds_a_bounded_number_of_entries_until_something_acts() {
+        let mut trace = Trace::<()> {
+            entries: Vec::new(),
+            idle_since: (Nanos::ZERO, 0),
+            has_gap: false,
+        };
+        let event = || RecordedEvent::Node(0, NodeChange::Pause);
+        // A burst is kept whole.
+        (0..2 * MAX_IDLE_ENTRIES).for_each(|_| trace.add_between(Nanos::ZERO, 1, event));
+        assert_eq!(trace.entries.len(), 2 * MAX_IDLE_ENTRIES);
+        trace.wake(Nanos::ZERO);
+        (0..10 * MAX_IDLE_ENTRIES).for_each(|_| trace.add_between(MAX_IDLE_TIME, 1, event));
+        assert_eq!(trace.entries.len(), 3 * MAX_IDLE_ENTRIES + 1);
+        assert_eq!(trace.entries.last().unwrap().what, RecordedEvent::Gap(1));
+        trace.add(MAX_IDLE_TIME, event());
+        trace.add_between(MAX_IDLE_TIME, 1, event);
+        assert_eq!(trace.entries.len(), 3 * MAX_IDLE_ENTRIES + 3);
+    }
+}
