@@ -165,8 +165,8 @@ mod tests {
     #[test]
     fn only_the_time_beyond_the_expected_one_is_limited_by_its_cost() {
         let rate = MAX_COST / 50;
-        assert_eq!(ends(0, 600, rate), (vec![20, 40, 59], WaitEnd::Cost));
-        let later = vec![20, 40, 80, 100, 149];
+        assert_eq!(ends(0, 600, rate), (vec![20, 40, 60], WaitEnd::Cost));
+        let later = vec![20, 40, 80, 100, 150];
         assert_eq!(ends(100, 600, rate), (later, WaitEnd::Cost));
         assert_eq!(ends(100, 100, 1_000 * rate).1, WaitEnd::Limit);
     }
