@@ -253,40 +253,14 @@ pub fn reproduce_and_shrink<S: Subject>(
         .map_or((plan, observed), |(plan, observed)| (plan, observed));
     let min_time = limit.min(MIN_SHRINK_TIME);
     let left = limit.saturating_sub(watch.elapsed()).max(min_time);
-    let mut tries = u64::from(cut.is_some());
-    let (mut smallest, mut repeats) = (None, None);
-    for _ in 0..MAX_SHRINK_PASSES {
-        let (shrunk, tried) = interrupt.within(left, || {
-            reproducer.shrink((plan, observed), shrink_for, progress)
-        });
-        tries += shrunk.tries;
-        let replayed;
-        (replayed, repeats) = interrupt.within(min_time.max(limit / 4), || {
-            reproducer.replay(&shrunk.plan, Duration::MAX)
-        });
-        if reproducer.purpose == Purpose::Repeat {
-            smallest = replayed.map(|run| (shrunk.plan, run)).or(tried);
-            break;
-        }
-        let confirmed =
-            (0..CONFIRMATIONS).find_map(|_| reproducer.run_for(&shrunk.plan, Purpose::Repeat));
-        smallest = confirmed.map(|run| (shrunk.plan, run));
-        if smallest.is_some() || interrupt.is_raised() {
-            break;
-        }
-        repeats = None;
-    }
-    let has_full_waits = reproducer.purpose == Purpose::Repeat;
-    let mut notes = reproducer.notes();
-    if !has_full_waits && smallest.is_none() && !interrupt.is_raised() {
-        notes.push("not shrunk: the smaller plans passed after a longer wait".to_owned());
-    }
-    Reproduction {
-        tries,
-        smallest: smallest.or(cut.filter(|_| has_full_waits)),
-        repeats,
-        notes,
-    }
+    let limits = (left, min_time.max(limit / 4));
+    let mut reproduction =
+        reproducer.shrink_and_replay((plan, observed), shrink_for, limits, progress);
+    reproduction.tries += u64::from(cut.is_some());
+    let is_confirmed = reproducer.purpose == Purpose::Repeat;
+    reproduction.smallest = reproduction.smallest.or(cut.filter(|_| is_confirmed));
+    reproduction.notes.extend(reproducer.notes());
+    reproduction
 }
 
 /// The plan without the steps that had not begun when its run ended, if there are any.
@@ -357,6 +331,41 @@ impl<S: Subject> Reproducer<'_, S> {
             repeats,
             notes: self.notes(),
         }
+    }
+
+    /// Shrinks a plan and replays the smallest one, each within its time limit. After short waits, a run with the long wait has
+    /// to confirm the result.
+    fn shrink_and_replay(
+        &mut self,
+        first: (&Plan, &ObservedRun),
+        shrink_for: Option<Duration>,
+        (for_shrinking, for_replays): (Duration, Duration),
+        progress: &mut dyn FnMut(u64, usize),
+    ) -> Reproduction {
+        let interrupt = self.interrupt;
+        let mut result = Reproduction::default();
+        for _ in 0..MAX_SHRINK_PASSES {
+            let (ShrinkResult { plan, tries }, smallest) =
+                interrupt.within(for_shrinking, || self.shrink(first, shrink_for, progress));
+            result.tries += tries;
+            let (replayed, repeats) =
+                interrupt.within(for_replays, || self.replay(&plan, Duration::MAX));
+            result.smallest = if self.purpose == Purpose::Repeat {
+                replayed.map(|run| (plan, run)).or(smallest)
+            } else {
+                let confirmed =
+                    (0..CONFIRMATIONS).find_map(|_| self.run_for(&plan, Purpose::Repeat));
+                confirmed.map(|run| (plan, run))
+            };
+            if self.purpose == Purpose::Repeat || result.smallest.is_some() || interrupt.is_raised()
+            {
+                result.repeats = repeats;
+                return result;
+            }
+        }
+        let note = "not shrunk: the smaller plans passed after a longer wait";
+        result.notes.push(note.to_owned());
+        result
     }
 
     /// Runs a plan, and returns the run if it reproduces the finding.

@@ -230,19 +230,12 @@ impl ProgramUnderTest {
         request: RunRequest<'_>,
         stats: &mut ProgramFacts,
     ) -> Result<ObservedRun, RunError> {
-        let RunRequest {
-            plan,
-            purpose,
-            folder,
-            quiet_period,
-            has_quiet_wait,
-        } = request;
+        let RunRequest { plan, purpose, .. } = request;
+        let folder = request.folder;
+        let is_repetition = request.quiet_period.is_some() || request.has_quiet_wait;
         let mut nodes = self.create_nodes(plan, &folder, Arc::clone(&stats.tolerated))?;
-        nodes.quiet_period = quiet_period;
-        nodes.long_wait = self.wait_limits(plan, purpose, stats);
-        if let Some(limits) = &mut nodes.long_wait {
-            limits.is_quiet = has_quiet_wait;
-        }
+        nodes.quiet_period = request.quiet_period;
+        nodes.long_wait = self.wait_limits(plan, purpose, stats, request.has_quiet_wait);
         self.set_up(&mut nodes, plan, purpose, stats);
         let DrivenRun {
             mut recorded,
@@ -328,7 +321,7 @@ impl ProgramUnderTest {
         {
             return Err(error);
         }
-        if is_search && quiet_period.is_none() && !has_quiet_wait || self.log_checks.is_of_replay {
+        if is_search && !is_repetition || self.log_checks.is_of_replay {
             self.log_checks.add(&log_counts);
         }
         Ok(ObservedRun {

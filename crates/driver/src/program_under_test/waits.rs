@@ -19,6 +19,7 @@ impl ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         known: &ProgramFacts,
+        is_quiet: bool,
     ) -> Option<WaitLimits> {
         let declared = self.setup.converges_within_ns;
         if declared.is_none() && self.setup.has_maelstrom_wait {
@@ -35,7 +36,7 @@ impl ProgramUnderTest {
         Some(WaitLimits {
             expected,
             longest,
-            is_quiet: false,
+            is_quiet,
         })
     }
 
