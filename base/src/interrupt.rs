@@ -61,6 +61,21 @@ struct InterruptState {
     signal: AtomicU8,
     /// The present task must end at this time, in nanoseconds since [`epoch`]; 0 for none.
     deadline: AtomicU64,
+    /// The number of [`Reprieve`]s that exist.
+    reprieves: AtomicU64,
+}
+
+/// The deadline of a task that was cancelled.
+const CANCELLED: u64 = 1;
+
+/// Keeps deadlines from ending a task for as long as it exists. A signal or a cancellation still ends it.
+#[derive(Debug)]
+pub struct Reprieve(Interrupt);
+
+impl Drop for Reprieve {
+    fn drop(&mut self) {
+        self.0.0.reprieves.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 /// The beginning of this process's deadlines.
@@ -80,7 +95,9 @@ impl Interrupt {
     /// enclosing task still holds.
     pub fn within<T>(&self, limit: Duration, task: impl FnOnce() -> T) -> T {
         let deadline = epoch().elapsed().saturating_add(limit).as_nanos();
-        let deadline = u64::try_from(deadline).unwrap_or(u64::MAX).max(1);
+        let deadline = u64::try_from(deadline)
+            .unwrap_or(u64::MAX)
+            .max(CANCELLED + 1);
         self.cancellable(|| {
             let outer = self.0.deadline.load(Ordering::Relaxed);
             if outer == 0 || deadline < outer {
@@ -100,7 +117,14 @@ impl Interrupt {
 
     /// Ends the present task of [`Interrupt::cancellable`].
     pub fn cancel(&self) {
-        self.0.deadline.store(1, Ordering::Relaxed);
+        self.0.deadline.store(CANCELLED, Ordering::Relaxed);
+    }
+
+    /// Lets the present task go on beyond its deadline.
+    #[must_use]
+    pub fn reprieve(&self) -> Reprieve {
+        self.0.reprieves.fetch_add(1, Ordering::Relaxed);
+        Reprieve(self.clone())
     }
 
     /// The first signal, if there was one.
@@ -112,7 +136,10 @@ impl Interrupt {
     pub fn is_raised(&self) -> bool {
         let deadline = self.0.deadline.load(Ordering::Relaxed);
         self.0.signal.load(Ordering::Relaxed) != 0
-            || deadline != 0 && epoch().elapsed().as_nanos() >= u128::from(deadline)
+            || deadline == CANCELLED
+            || deadline != 0
+                && self.0.reprieves.load(Ordering::Relaxed) == 0
+                && epoch().elapsed().as_nanos() >= u128::from(deadline)
     }
 }
 
@@ -180,6 +207,20 @@ mod tests {
         assert!(interrupt.within(Duration::ZERO, || clone.is_raised()));
         assert!(!interrupt.within(Duration::from_hours(1), || clone.is_raised()));
         assert!(!clone.is_raised() && clone.signal().is_none());
+    }
+
+    #[test]
+    fn a_reprieve_outlasts_a_deadline_but_no_cancellation() {
+        let interrupt = Interrupt::default();
+        interrupt.within(Duration::ZERO, || {
+            let reprieve = interrupt.reprieve();
+            assert!(!interrupt.is_raised());
+            drop(reprieve);
+            assert!(interrupt.is_raised());
+            let _reprieve = interrupt.reprieve();
+            interrupt.cancel();
+            assert!(interrupt.is_raised());
+        });
     }
 
     #[test]

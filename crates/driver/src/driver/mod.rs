@@ -94,6 +94,7 @@ use std::{
 
 use compact_str::CompactString;
 
+use sibcheck_base::interrupt::Reprieve;
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Leaks, Process, SpawnOptions, now};
 use sibcheck_simulator::{
@@ -182,6 +183,8 @@ pub struct External {
     pub(crate) quiet_period: Option<Nanos>,
     /// See [`sibcheck_simulator::nodes::Capabilities::long_wait`].
     pub(crate) long_wait: Option<WaitLimits>,
+    /// Lets a long wait outlast the time of the search.
+    reprieve: Option<Reprieve>,
     /// In lockstep, the real time that timers have had since the final reads first differed.
     pub(crate) waited_for_timers: Duration,
     /// When the run began in real time, and whether the time limit expired in real time first.
@@ -274,6 +277,7 @@ impl External {
             time_limit: None,
             quiet_period: None,
             long_wait: None,
+            reprieve: None,
             waited_for_timers: Duration::ZERO,
             began: now(),
             timed_out: false,

@@ -213,6 +213,12 @@ impl Processes<Packet> for External {
         self.wait_for_gossip(changed)
     }
 
+    fn begin_long_wait(&mut self) {
+        if !self.usage.needs_only_verdict {
+            self.reprieve = Some(self.program.interrupt.reprieve());
+        }
+    }
+
     fn has_timers(&self) -> bool {
         self.time.is_real() || self.next_wake_up().is_some()
     }

@@ -89,6 +89,7 @@ impl ProgramUnderTest {
             if failed_wait.is_none_or(|wait| wait.end != WaitEnd::SingleRound) {
                 return Ok(observed);
             }
+            let _reprieve = (purpose != Purpose::Shrink).then(|| self.program.interrupt.reprieve());
             let longer = run_once(quiet_period, true, &mut stats.carry_over())?;
             stats.needed_wait = stats.needed_wait.max(longer.run.record.needed_wait);
             Ok::<_, RunError>(longer)

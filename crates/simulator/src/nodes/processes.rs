@@ -103,6 +103,9 @@ pub trait Processes<M> {
     /// waiting is useless.
     fn await_timers(&mut self, changed: bool) -> Option<Grace<M>>;
 
+    /// Announces a long wait, on which a finding depends. No time limit of a search may end it.
+    fn begin_long_wait(&mut self);
+
     /// Whether a node may act by itself while the time of the simulation passes.
     fn has_timers(&self) -> bool;
 

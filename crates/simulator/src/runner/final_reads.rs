@@ -309,6 +309,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         match self.next_pause_between_reads(limits, results.are_complete()) {
             Ok(pause) => {
                 self.has_lagged = would_accuse;
+                if would_accuse {
+                    self.announce_long_wait();
+                }
                 self.previous_results = Some(results);
                 self.demote_final_reads();
                 self.cluster.simulation.speed_up();

@@ -121,6 +121,13 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         }
     }
 
+    /// See [`Processes::begin_long_wait`].
+    pub(super) fn announce_long_wait(&mut self) {
+        if let Some(processes) = self.cluster.nodes.processes_mut() {
+            processes.begin_long_wait();
+        }
+    }
+
     /// The limits of a long wait. Returns `None` if the run has none, or if time alone would change nothing.
     pub(super) fn wait_limits(&self) -> Option<WaitLimits> {
         let processes = self.cluster.nodes.processes();

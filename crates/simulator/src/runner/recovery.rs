@@ -291,6 +291,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         }
         match wait.next_pause(limits, self.mark()) {
             Ok(pause) => {
+                self.announce_long_wait();
                 self.pause(pause);
                 self.needed_wait = self.needed_wait.max(wait.span(self.mark()));
                 self.stage == RunStage::Done
