@@ -204,6 +204,7 @@ impl Subject for ProgramUnderTest {
     fn learn_uncounted(&self, run: ProgramFacts) {
         let mut stats = lock(&self.stats);
         stats.merge_action_errors(&run);
+        stats.needed_wait = stats.needed_wait.max(run.needed_wait);
         stats.crash_sites.merge_directed(run.crash_sites);
     }
 
