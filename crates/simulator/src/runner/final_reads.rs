@@ -166,6 +166,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         let Ok(pause) = self.wait.next_pause(limits, self.mark()) else {
             return false;
         };
+        if limits.is_quiet {
+            self.announce_long_wait();
+        }
         self.cluster.simulation.speed_up();
         self.settle(pause);
         true

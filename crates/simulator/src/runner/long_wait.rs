@@ -121,8 +121,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         }
     }
 
-    /// See [`Processes::begin_long_wait`].
+    /// Prepares the trace and the nodes for a pause on which a finding depends.
     pub(super) fn announce_long_wait(&mut self) {
+        self.cluster.simulation.limit_trace();
         if let Some(processes) = self.cluster.nodes.processes_mut() {
             processes.begin_long_wait();
         }

@@ -17,7 +17,7 @@ const FULL_TEXT_BYTES: usize = 32 << 20;
 const SHORT_MESSAGE_BYTES: usize = 256;
 
 /// What a report says where a trace has a gap.
-const GAP: &str = "the trace omits messages between nodes that had long had no request or fault";
+const GAP: &str = "the trace omits messages between nodes during long waits";
 
 /// The messages of a run, and all starts and stops of its nodes.
 #[derive(Clone, Debug)]

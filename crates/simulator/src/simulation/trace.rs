@@ -9,6 +9,9 @@ use super::{Address, Death, Simulation};
 const MAX_IDLE_TIME: Nanos = Nanos::from_millis(10_000);
 const MAX_IDLE_ENTRIES: usize = 5_000;
 
+/// The most entries of messages between nodes that a long wait adds.
+const MAX_WAITING_ENTRIES: usize = 1_000;
+
 /// The trace of a run while it is recorded.
 pub(super) struct Trace<M> {
     entries: Vec<TraceEntry<M>>,
@@ -16,13 +19,15 @@ pub(super) struct Trace<M> {
     idle_since: (Nanos, usize),
     /// Whether it has left out a message since then.
     has_gap: bool,
+    /// From the start of a long wait on, how many more events of messages between nodes it takes.
+    room: Option<usize>,
 }
 
 impl<M> Trace<M> {
     /// Notes that a client or a fault acts.
-    pub(super) const fn wake(&mut self, now: Nanos) {
+    pub(super) fn wake(&mut self, now: Nanos) {
         self.idle_since = (now, self.entries.len());
-        self.has_gap = false;
+        self.has_gap &= self.room == Some(0);
     }
 
     /// Adds an event that is not a message between nodes.
@@ -39,7 +44,9 @@ impl<M> Trace<M> {
         event: impl FnOnce() -> RecordedEvent<M>,
     ) {
         let (time, length) = self.idle_since;
-        let what = if at < time + MAX_IDLE_TIME || self.entries.len() < length + MAX_IDLE_ENTRIES {
+        let is_recent = at < time + MAX_IDLE_TIME || self.entries.len() < length + MAX_IDLE_ENTRIES;
+        let what = if is_recent && self.room != Some(0) {
+            self.room = self.room.map(|room| room - 1);
             event()
         } else if std::mem::replace(&mut self.has_gap, true) {
             return;
@@ -57,7 +64,15 @@ impl<M> Simulation<M> {
             entries: Vec::new(),
             idle_since: (self.now, 0),
             has_gap: false,
+            room: None,
         });
+    }
+
+    /// Records only a few more messages between nodes. Those of a long wait repeat themselves, and would be most of the trace.
+    pub(crate) fn limit_trace(&mut self) {
+        if let Some(trace) = &mut self.trace {
+            trace.room.get_or_insert(MAX_WAITING_ENTRIES);
+        }
     }
 
     /// Takes the trace recorded since [`Simulation::record`], and stops recording.
@@ -204,6 +219,7 @@ mod tests {
             entries: Vec::new(),
             idle_since: (Nanos::ZERO, 0),
             has_gap: false,
+            room: None,
         };
         let event = || RecordedEvent::Node(0, NodeChange::Pause);
         // A burst is kept whole.
@@ -216,5 +232,12 @@ mod tests {
         trace.add(MAX_IDLE_TIME, event());
         trace.add_between(MAX_IDLE_TIME, 1, event);
         assert_eq!(trace.entries.len(), 3 * MAX_IDLE_ENTRIES + 3);
+        // In a long wait, nothing that acts makes more room.
+        trace.room = Some(1);
+        for _ in 0..10 {
+            trace.wake(MAX_IDLE_TIME);
+            trace.add_between(MAX_IDLE_TIME, 1, event);
+        }
+        assert_eq!(trace.entries.len(), 3 * MAX_IDLE_ENTRIES + 5);
     }
 }
