@@ -171,7 +171,14 @@ fn notes(
     of_shrinking: Vec<String>,
 ) -> Vec<String> {
     let mut notes = timeline::notes(&*observed.run.history, &observed.trace);
-    notes.extend(observed.failed_wait().map(note_on_wait));
+    if let Some(own) = observed.failed_wait() {
+        notes.push(match first.failed_wait() {
+            Some(longer) if own.end == WaitEnd::Cost && longer.span > own.span => {
+                format!("before shrinking, {}", note_on_wait(longer))
+            }
+            _ => note_on_wait(own),
+        });
+    }
     notes.extend(of_shrinking);
     #[cfg(feature = "programs")]
     if observed.is_violation() {

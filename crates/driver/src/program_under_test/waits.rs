@@ -12,6 +12,12 @@ use super::{ProgramFacts, ProgramUnderTest};
 /// How long nodes in virtual time may take to converge, unless that is declared.
 const LONGEST_WAIT: Nanos = Nanos::from_millis(600_000);
 
+/// The events after which that wait is cut short. A program in Python needs about three CPU seconds for that many.
+const MAX_COST: u64 = 25_000;
+
+/// The same for each of the runs that narrow and confirm a failure. The whole wait has not helped its first run.
+const MAX_FOLLOW_UP_COST: u64 = MAX_COST / 5;
+
 impl ProgramUnderTest {
     /// The limits of a run's long wait. Returns `None` if it keeps Maelstrom's wait.
     pub(super) fn wait_limits(
@@ -33,9 +39,15 @@ impl ProgramUnderTest {
             None if plan.time == Time::Virtual => (needed, LONGEST_WAIT),
             None => (needed, Nanos::ZERO),
         };
+        let is_follow_up = purpose == Purpose::Repeat && !self.is_replay;
         Some(WaitLimits {
             expected,
             longest,
+            max_cost: if is_follow_up {
+                MAX_FOLLOW_UP_COST
+            } else {
+                MAX_COST
+            },
             is_quiet,
         })
     }

@@ -10,11 +10,8 @@ use crate::{
     workloads::Workload,
 };
 
-/// The cost after which a long wait is cut short, in events. A program in Python needs two to three CPU seconds for that many.
-const MAX_COST: u64 = 25_000;
-
-/// A wait ends when less of its cost is left than this, since a further pause would be too short to matter.
-const MIN_COST_LEFT: u64 = MAX_COST / 10;
+/// A wait ends when less than this part of its cost is left, since a further pause would be too short to matter.
+const LAST_PART: u64 = 10;
 
 /// So many bytes between nodes take about as much CPU time as one event.
 const BYTES_PER_EVENT: u64 = 1_024;
@@ -90,9 +87,9 @@ impl LongWait {
         let max_pause = if span < limits.expected {
             limits.expected.since(span)
         } else if span < limits.longest {
-            let max_cost = *self.max_cost.get_or_insert(now.cost + MAX_COST);
+            let max_cost = *self.max_cost.get_or_insert(now.cost + limits.max_cost);
             let cost_left = max_cost.saturating_sub(now.cost);
-            if cost_left < MIN_COST_LEFT {
+            if cost_left <= limits.max_cost / LAST_PART {
                 let end = WaitEnd::Cost;
                 return Err(FailedWait { span, end });
             }
@@ -141,6 +138,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
 mod tests {
     use super::*;
 
+    const MAX_COST: u64 = 25_000;
     const SECOND: Nanos = Nanos::from_millis(1_000);
 
     /// The seconds at which the pauses end, after a usual wait of 10 s, for nodes with so many events in a second.
@@ -148,6 +146,7 @@ mod tests {
         let limits = WaitLimits {
             expected: SECOND.times(expected),
             longest: SECOND.times(longest),
+            max_cost: MAX_COST,
             is_quiet: false,
         };
         let mut wait = LongWait::new(Mark::default());
