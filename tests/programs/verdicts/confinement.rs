@@ -109,7 +109,10 @@ fn state_outside_a_run_makes_a_failure_inconclusive() {
     check(&folder, "@home/.cache/journal", "").expect(3, &[".cache/journal"]);
     let shared = Temporary::new("shared").unwrap();
     let journal = shared.path().join("journal").display().to_string();
-    check(&folder, &journal, "").expect(3, &[&journal]);
+    for time in ["virtual", "lockstep", "real"] {
+        let journal = format!("{journal}-{time}");
+        check(&folder, &journal, &format!("--time {time}")).expect(3, &[&journal]);
+    }
 }
 
 #[test]

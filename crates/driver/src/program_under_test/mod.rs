@@ -9,6 +9,7 @@ mod experiments;
 mod facts;
 mod log_checks;
 mod logging;
+mod outside_state;
 mod quiet_reads;
 mod run;
 mod servers;
@@ -63,6 +64,8 @@ pub struct ProgramUnderTest {
     checks_recovery: AtomicBool,
     /// Whether a run of transactions without an isolation level fails if it violates any.
     demands_all_levels: AtomicBool,
+    /// Whether a run in virtual time has looked for outside state, although its plans use the real clock.
+    has_traced_files: AtomicBool,
     stats: Mutex<ProgramFacts>,
     schedule: Pacing,
     /// How its nodes are set up. Threads are preempted only in the plans that allow it.
@@ -103,6 +106,7 @@ impl ProgramUnderTest {
             is_replay: false,
             checks_recovery: AtomicBool::new(false),
             demands_all_levels: AtomicBool::new(false),
+            has_traced_files: AtomicBool::new(false),
             stats: Mutex::new(ProgramFacts {
                 real_time_because,
                 ..ProgramFacts::default()
@@ -240,6 +244,18 @@ impl ProgramUnderTest {
         };
         let mut observed =
             files.until_started(attempt, |result| result.as_ref().is_ok_and(has_died))?;
+        // A program that is never idle would only use up the time limit.
+        if purpose != Purpose::Shrink
+            && stats.real_time_because.is_none()
+            && observed.is_finding()
+            && !observed.fails_regardless_of_requests()
+            && observed
+                .node_failure()
+                .and_then(NodeFailure::why_restless)
+                .is_none()
+        {
+            self.look_for_outside_state(plan);
+        }
         if let Some(error) = self.error_of(&observed) {
             return Err(error);
         }
