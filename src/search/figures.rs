@@ -214,6 +214,10 @@ pub(super) fn add_figures(
     if has_decrements && checked.proof.is_none() && checked.tally.writes.ok > 0 {
         let row = RowState::Passed.row("negative additions", "every node subtracted in a probe");
         checked.basis.vocabulary.push(row);
+    } else if facts.has_failed(Experiment::Decrement) {
+        let why = "not every node subtracted in a probe; to test them: --dialect pn-counter";
+        let row = RowState::DoesNotApply.row("negative additions", why);
+        checked.basis.vocabulary.push(row);
     }
     let tolerated = subject.tolerated().into_iter();
     checked.basis.profile =

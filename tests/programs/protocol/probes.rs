@@ -119,7 +119,7 @@ fn a_counter_gets_negative_numbers_only_if_all_its_nodes_subtract() {
         assert!(!output.stdout.contains("died"), "{output:?}");
         assert_eq!(
             output.stdout.contains("negative additions"),
-            *subtracts,
+            flags.is_empty(),
             "{output:?}"
         );
         let negative = "grep -r '\"delta\":-' sibcheck-results";
