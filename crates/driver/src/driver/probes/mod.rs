@@ -60,8 +60,6 @@ pub struct Prober {
     /// How the nodes are set up. A refusal that violates one of its patterns for logs is a failure.
     pub setup: Setup,
     deaths: ProbeDeaths,
-    /// Whether the program was observed never to become idle.
-    never_idle: bool,
     /// Whether the program was observed to busy-poll for input.
     pub is_busy_polling: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
@@ -107,7 +105,6 @@ impl Prober {
             why_real_time: None,
             setup: setup.clone(),
             deaths: deaths.clone(),
-            never_idle: false,
             is_busy_polling: false,
             misaddressed: false,
             has_sent: false,
@@ -162,7 +159,7 @@ impl Prober {
 
     /// Whether the program was observed never to become idle, so that it has to be checked in real time.
     pub fn is_restless(&self) -> bool {
-        self.never_idle
+        self.why_real_time.as_deref() == Some(NEVER_IDLE)
     }
 
     /// Whether it has started any cluster.
@@ -259,7 +256,7 @@ impl Prober {
                     self.why_real_time = Some(why);
                 }
                 Err(ProbeError::NeverIdle) if self.simulated => {
-                    (self.why_real_time, self.never_idle) = (Some(NEVER_IDLE.to_owned()), true);
+                    self.why_real_time = Some(NEVER_IDLE.to_owned());
                 }
                 result => return result,
             }
