@@ -198,6 +198,13 @@ impl External {
         frame: &Frame,
         out: &mut Vec<Output<Packet>>,
     ) {
+        if object
+            .get("body")
+            .is_some_and(|body| !body["in_reply_to"].is_null())
+            && let Some(process) = &mut self.members[node as usize].process
+        {
+            process.on_response();
+        }
         let to = match object.get("dest") {
             Some(Json::String(to)) => to.clone(),
             None | Some(Json::Null) => return self.route_unaddressed(node, object, frame, out),

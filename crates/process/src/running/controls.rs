@@ -148,6 +148,11 @@ impl Process {
         self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)
     }
 
+    /// Tells a traced program's tracer that its latest output had a response. That shows how much work a loop has for one input.
+    pub fn on_response(&mut self) {
+        self.tracer.iter_mut().for_each(Tracer::on_response);
+    }
+
     /// Sets whether the program counts as idle while the lock of a file keeps it from its input. The holder may be another traced
     /// program, which goes on only if the caller lets it.
     pub fn set_idle_at_locks(&mut self, is_idle: bool) {

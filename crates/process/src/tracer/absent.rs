@@ -131,6 +131,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn on_response(&mut self) {
+        match *self {}
+    }
+
     pub(crate) fn has_held_thread(&self) -> bool {
         match *self {}
     }

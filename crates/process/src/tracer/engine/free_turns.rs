@@ -2,8 +2,8 @@
 //!
 //! `polling.rs` and `watchers.rs` make each turn of such a loop block for milliseconds. A loop that takes one item from a queue in
 //! each turn would then miss its own deadlines. So whatever may give it work also gives it turns that take no time: input, output,
-//! or a call of another thread. It gets twice as many as have ever led from input to output. Unanswered input adds a reserve,
-//! which halves whenever it was of no use.
+//! or a call of another thread. It gets twice as many as have ever led from input to a response. Unanswered input adds a reserve,
+//! which halves whenever it was of no use. Other output proves no work, since a timer may fire during any of the turns.
 //!
 //! A turn is a call that stops the thread. Output is seen only when the program is idle, so some turns block for a moment.
 
@@ -15,7 +15,7 @@ use sibcheck_base::node_clock::RunTimeNs;
 const MAX_TURNS: u32 = 4_096;
 
 /// The turns before the first look at the output. Each further look comes after as many as all before, up to [`MAX_UNSEEN_TURNS`].
-const MIN_UNSEEN_TURNS: u32 = 16;
+const MIN_UNSEEN_TURNS: u32 = 4;
 const MAX_UNSEEN_TURNS: u32 = 256;
 
 /// How long a turn blocks for such a look, in nanoseconds.
@@ -48,7 +48,9 @@ pub(super) struct FreeTurns {
     is_looking: bool,
     /// Whether the latest input has had no output yet.
     awaits_output: bool,
-    /// The most turns that have led from input to output.
+    /// The turns that have led from input to the latest output.
+    until_output: u32,
+    /// The most turns that have led from input to a response.
     needed: u32,
     reserve: u32,
 }
@@ -63,6 +65,7 @@ impl Default for FreeTurns {
             next_look: 0,
             is_looking: false,
             awaits_output: false,
+            until_output: 0,
             needed: MIN_UNSEEN_TURNS / 2,
             reserve: MAX_TURNS,
         }
@@ -99,8 +102,8 @@ impl FreeTurns {
     /// Notes that the program is idle after so many lines of input and output.
     pub(super) fn on_idle(&mut self, inputs: usize, outputs: usize) {
         let is_used_up = self.granted > 0 && self.taken >= self.granted;
-        if self.awaits_output && outputs > 0 {
-            self.needed = self.needed.max(self.taken);
+        if outputs > 0 {
+            self.until_output = if self.awaits_output { self.taken } else { 0 };
         } else if self.awaits_output && is_used_up {
             self.reserve /= 2;
         }
@@ -114,6 +117,12 @@ impl FreeTurns {
         } else if self.have_others_run && self.granted == 0 {
             self.grant();
         }
+    }
+
+    /// Notes that the latest output had a response.
+    pub(super) fn on_response(&mut self) {
+        self.needed = self.needed.max(self.until_output);
+        self.granted = self.granted.max(MAX_TURNS.min(2 * self.needed));
     }
 
     fn grant(&mut self) {
@@ -130,13 +139,16 @@ mod tests {
 
     /// Gives a loop one input that it answers after so many turns, if at all. Returns the turns until time passes, and whether it
     /// has answered by then.
-    fn feed(turns: &mut FreeTurns, work: Option<u32>) -> (u32, bool) {
+    fn feed(turns: &mut FreeTurns, work: Option<u32>, is_response: bool) -> (u32, bool) {
         turns.on_idle(1, 0);
         let (mut count, mut outputs) = (0, 0);
         loop {
             let turn = turns.take(1);
             if turn != Turn::Free {
-                turns.on_idle(0, std::mem::take(&mut outputs));
+                turns.on_idle(0, outputs);
+                if std::mem::take(&mut outputs) > 0 && is_response {
+                    turns.on_response();
+                }
             }
             if turn == Turn::Slow {
                 return (count, work.is_some_and(|work| work <= count));
@@ -149,17 +161,19 @@ mod tests {
     #[test]
     fn work_that_a_loop_has_shown_stays_free_after_any_number_of_idle_inputs() {
         let mut turns = FreeTurns::default();
-        assert!(feed(&mut turns, Some(1_000)).1);
+        assert!(feed(&mut turns, Some(1_000), true).1);
         for _ in 0..50 {
-            feed(&mut turns, None);
+            feed(&mut turns, None, true);
         }
-        assert!(feed(&mut turns, Some(1_900)).1);
+        assert!(feed(&mut turns, Some(1_900), true).1);
     }
 
     #[test]
     fn a_loop_without_work_soon_gets_few_turns() {
         let mut turns = FreeTurns::default();
-        let counts: Vec<_> = (0..20).map(|_| feed(&mut turns, None).0).collect();
+        // A heartbeat is no sign of work.
+        feed(&mut turns, Some(1_000), false);
+        let counts: Vec<_> = (0..20).map(|_| feed(&mut turns, None, true).0).collect();
         assert!(counts.iter().sum::<u32>() < 3 * MAX_TURNS);
         assert_eq!(counts[19], MIN_UNSEEN_TURNS);
     }

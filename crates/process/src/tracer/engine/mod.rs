@@ -296,6 +296,11 @@ impl Tracer {
         self.pollers.any_slowed()
     }
 
+    /// Notes that the latest output of the program had a response.
+    pub(crate) fn on_response(&mut self) {
+        self.free_turns.on_response();
+    }
+
     /// Whether a thread is held in the midst of its work: it is preempted, or its call takes time.
     pub(crate) fn has_held_thread(&self) -> bool {
         let held = self
