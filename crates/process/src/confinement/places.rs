@@ -33,6 +33,11 @@ pub(super) fn usual(named: &[PathBuf]) -> BTreeSet<PathBuf> {
         .collect()
 }
 
+/// Whether a folder is one of the temporary folders of the system.
+pub(super) fn is_temporary(folder: &Path) -> bool {
+    folder == env::temp_dir() || SYSTEM_PLACES.iter().any(|place| folder == Path::new(place))
+}
+
 /// Whether a folder is an environment of installed packages.
 pub(super) fn is_environment(folder: &Path) -> bool {
     ENVIRONMENT_MARKERS

@@ -119,6 +119,20 @@ impl fmt::Display for Refusal {
             "sibcheck did not let it change {}, since a node may change only its own folder, temporary files and caches",
             outside::path(path)
         )?;
+        let here = places::working_directory();
+        let holds_project =
+            |folder: &&Path| places::is_temporary(folder) && here.starts_with(folder);
+        if let Some(folder) = path
+            .parent()
+            .filter(holds_project)
+            .filter(|folder| *folder != here)
+        {
+            return write!(
+                f,
+                "your directory lies within {}, so no node may create a file there; create that file first, or work in another directory",
+                outside::path(folder)
+            );
+        }
         // A node that writes a new file needs its folder.
         let existing = path.ancestors().find(|path| path.exists()).unwrap_or(path);
         let environment = path.ancestors().find(|path| places::is_environment(path));
