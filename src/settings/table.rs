@@ -320,8 +320,8 @@ pub(crate) static ROWS: &[Row] = &[
             tested; for a program a failure is conditional]"),
     Row::new("converges-within", Form::Text, "TIME", field!(converges_within, values::wait, time))
         .scope(Scope::Replay).of_programs()
-        .help(REQUIREMENTS, "Declare how long the nodes may take to agree once all faults have ended, as in 30m [default: \
-            10m in virtual time, or less if waiting is costly]"),
+        .help(REQUIREMENTS, "Declare how long the nodes may take to agree once all faults have ended, as in 30m. They get at \
+            least the usual wait, which is 10s or more [default: 10m in virtual time, or less if waiting is costly]"),
     Row::new("log-never", Form::Repeated, "PATTERN", patterns!(log_never, LogRule::Never))
         .scope(Scope::Replay).of_programs()
         .help(REQUIREMENTS, "Report a violation if a line of a node's stderr matches this regular expression, as in 'panicked at'. May \
