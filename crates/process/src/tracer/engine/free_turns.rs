@@ -5,6 +5,9 @@
 //! or a call of another thread. It gets twice as many as have ever led from input to a response. Unanswered input adds a reserve,
 //! which halves whenever it was of no use. Other output proves no work, since a timer may fire during any of the turns.
 //!
+//! A faulty loop may send a message in each turn, and each message would earn it further turns. So the lines that free turns may
+//! write are limited, apart from responses.
+//!
 //! A turn is a call that stops the thread. Output is seen only when the program is idle, so some turns block for a moment.
 
 use std::collections::BTreeSet;
@@ -17,6 +20,10 @@ const MAX_TURNS: u32 = 4_096;
 /// The turns before the first look at the output. Each further look comes after as many as all before, up to [`MAX_UNSEEN_TURNS`].
 const MIN_UNSEEN_TURNS: u32 = 4;
 const MAX_UNSEEN_TURNS: u32 = 256;
+
+/// The lines that free turns may write at once, and the nanoseconds after which they may write one more.
+const MAX_LINES: u64 = 1_000;
+const TIME_PER_LINE: RunTimeNs = 10_000_000;
 
 /// How long a turn blocks for such a look, in nanoseconds.
 pub(super) const LOOK: RunTimeNs = 10_000;
@@ -53,6 +60,8 @@ pub(super) struct FreeTurns {
     /// The most turns that have led from input to a response.
     needed: u32,
     reserve: u32,
+    /// When the lines of free turns will have had their time.
+    paid_until: RunTimeNs,
 }
 
 impl Default for FreeTurns {
@@ -68,6 +77,7 @@ impl Default for FreeTurns {
             until_output: 0,
             needed: MIN_UNSEEN_TURNS / 2,
             reserve: MAX_TURNS,
+            paid_until: 0,
         }
     }
 }
@@ -84,10 +94,10 @@ impl FreeTurns {
     }
 
     /// Counts a turn of a thread whose loop would be slowed down.
-    pub(super) fn take(&mut self, tid: i32) -> Turn {
+    pub(super) fn take(&mut self, tid: i32, now: RunTimeNs) -> Turn {
         self.loops.insert(tid);
         self.is_looking = false;
-        if self.taken >= self.granted {
+        if self.taken >= self.granted || self.paid_until > now + MAX_LINES * TIME_PER_LINE {
             return Turn::Slow;
         }
         self.taken += 1;
@@ -100,7 +110,10 @@ impl FreeTurns {
     }
 
     /// Notes that the program is idle after so many lines of input and output.
-    pub(super) fn on_idle(&mut self, inputs: usize, outputs: usize) {
+    pub(super) fn on_idle(&mut self, inputs: usize, outputs: usize, now: RunTimeNs) {
+        if self.taken > 0 {
+            self.paid_until = self.paid_until.max(now) + outputs as u64 * TIME_PER_LINE;
+        }
         let is_used_up = self.granted > 0 && self.taken >= self.granted;
         if outputs > 0 {
             self.until_output = if self.awaits_output { self.taken } else { 0 };
@@ -121,6 +134,7 @@ impl FreeTurns {
 
     /// Notes that the latest output had a response.
     pub(super) fn on_response(&mut self) {
+        self.paid_until = self.paid_until.saturating_sub(TIME_PER_LINE);
         self.needed = self.needed.max(self.until_output);
         self.granted = self.granted.max(MAX_TURNS.min(2 * self.needed));
     }
@@ -140,12 +154,12 @@ mod tests {
     /// Gives a loop one input that it answers after so many turns, if at all. Returns the turns until time passes, and whether it
     /// has answered by then.
     fn feed(turns: &mut FreeTurns, work: Option<u32>, is_response: bool) -> (u32, bool) {
-        turns.on_idle(1, 0);
+        turns.on_idle(1, 0, 0);
         let (mut count, mut outputs) = (0, 0);
         loop {
-            let turn = turns.take(1);
+            let turn = turns.take(1, 0);
             if turn != Turn::Free {
-                turns.on_idle(0, outputs);
+                turns.on_idle(0, outputs, 0);
                 if std::mem::take(&mut outputs) > 0 && is_response {
                     turns.on_response();
                 }
@@ -179,16 +193,32 @@ mod tests {
     }
 
     #[test]
+    fn a_loop_that_writes_in_each_turn_is_slowed_down_unless_it_responds() {
+        for (is_response, last) in [(false, Turn::Slow), (true, Turn::Free)] {
+            let mut turns = FreeTurns::default();
+            for _ in 0..2 * MAX_LINES {
+                turns.take(1, 0);
+                turns.on_idle(1, 1, 0);
+                if is_response {
+                    turns.on_response();
+                }
+            }
+            assert_eq!(turns.take(1, 0), last);
+            assert_eq!(turns.take(1, TIME_PER_LINE), Turn::Free);
+        }
+    }
+
+    #[test]
     fn a_loop_that_sleeps_by_itself_gives_its_turns_up_until_another_thread_runs() {
         let mut turns = FreeTurns::default();
-        turns.on_idle(1, 0);
-        assert_eq!(turns.take(1), Turn::Free);
-        turns.on_idle(0, 0);
-        assert_eq!(turns.take(1), Turn::Slow);
+        turns.on_idle(1, 0, 0);
+        assert_eq!(turns.take(1, 0), Turn::Free);
+        turns.on_idle(0, 0, 0);
+        assert_eq!(turns.take(1, 0), Turn::Slow);
         for (caller, turn) in [(1, Turn::Slow), (2, Turn::Free)] {
             turns.on_call(caller);
-            turns.on_idle(0, 0);
-            assert_eq!(turns.take(1), turn);
+            turns.on_idle(0, 0, 0);
+            assert_eq!(turns.take(1, 0), turn);
         }
     }
 }

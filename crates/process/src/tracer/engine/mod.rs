@@ -388,7 +388,7 @@ impl Tracer {
             .on_idle(inputs, outputs, &self.clock, timeout_of);
         let is_held = |tid| matches!(self.threads.state(tid), Some(ThreadState::Held(_)));
         self.watchers.on_idle(inputs > 0, is_held);
-        self.free_turns.on_idle(inputs, outputs);
+        self.free_turns.on_idle(inputs, outputs, self.now);
         self.reset_clock_reads(outputs > 0);
         self.work.on_idle();
         if let Some(outside) = &mut self.outside {

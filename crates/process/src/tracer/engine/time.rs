@@ -200,12 +200,8 @@ impl Tracer {
         if is_frequent && self.clock_reads.steps.are_many() {
             self.watchers.add(site);
         }
-        Some(
-            self.now
-                + self
-                    .watchers
-                    .on_read(site, is_frequent, &mut self.free_turns)?,
-        )
+        let take_turn = || self.free_turns.take(tid, self.now);
+        Some(self.now + self.watchers.on_read(site, is_frequent, take_turn)?)
     }
 
     /// Returns the clock's value for a thread that reads it, and enforces the limits on reads.

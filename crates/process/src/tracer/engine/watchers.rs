@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::node_clock::RunTimeNs;
 
-use super::free_turns::{FreeTurns, LOOK, Turn};
+use super::free_turns::{LOOK, Turn};
 
 /// How long a read blocks after the program had input. Each further one blocks twice as long, up to [`MAX_PAUSE`].
 const FIRST_PAUSE: RunTimeNs = 1_000_000;
@@ -45,7 +45,7 @@ impl Watchers {
         &mut self,
         site: Site,
         is_frequent: bool,
-        turns: &mut FreeTurns,
+        take_turn: impl FnOnce() -> Turn,
     ) -> Option<RunTimeNs> {
         let (tid, _) = site;
         if !self.known.contains(&site) || !is_frequent && !self.looping.contains_key(&tid) {
@@ -58,7 +58,7 @@ impl Watchers {
         if std::mem::take(&mut own.has_paused) {
             return None;
         }
-        let pause = match turns.take(tid) {
+        let pause = match take_turn() {
             Turn::Free => return None,
             Turn::Look => LOOK,
             Turn::Slow => {
@@ -94,17 +94,17 @@ mod tests {
     fn a_loop_blocks_ever_longer_until_its_thread_leaves_it() {
         let site = (7, 0x1000);
         let mut watchers = Watchers::default();
-        let turns = &mut FreeTurns::default();
-        assert_eq!(watchers.on_read(site, true, turns), None);
+        let slow = || Turn::Slow;
+        assert_eq!(watchers.on_read(site, true, slow), None);
         watchers.add(site);
-        assert_eq!(watchers.on_read(site, true, turns), Some(FIRST_PAUSE));
+        assert_eq!(watchers.on_read(site, true, slow), Some(FIRST_PAUSE));
         watchers.on_idle(false, |_| true);
-        assert_eq!(watchers.on_read(site, false, turns), None);
-        assert_eq!(watchers.on_read((7, 0x2000), false, turns), None);
-        assert_eq!(watchers.on_read(site, false, turns), Some(2 * FIRST_PAUSE));
-        assert_eq!(watchers.on_read(site, false, turns), None);
+        assert_eq!(watchers.on_read(site, false, slow), None);
+        assert_eq!(watchers.on_read((7, 0x2000), false, slow), None);
+        assert_eq!(watchers.on_read(site, false, slow), Some(2 * FIRST_PAUSE));
+        assert_eq!(watchers.on_read(site, false, slow), None);
         watchers.on_idle(false, |_| false);
-        assert_eq!(watchers.on_read(site, false, turns), None);
-        assert_eq!(watchers.on_read(site, true, turns), Some(FIRST_PAUSE));
+        assert_eq!(watchers.on_read(site, false, slow), None);
+        assert_eq!(watchers.on_read(site, true, slow), Some(FIRST_PAUSE));
     }
 }

@@ -259,7 +259,7 @@ impl<'c> WaitRequest<'c> {
         self.is_poll = self.limit == Limit::After(0);
         if self.is_poll && self.call.earlier_deadline.is_none() {
             let polling = tracer.pollers.of(self.call.tid);
-            let pause = polling.on_poll(kind, || tracer.free_turns.take(self.call.tid));
+            let pause = polling.on_poll(kind, || tracer.free_turns.take(self.call.tid, tracer.now));
             self.limit = Limit::After(pause.unwrap_or(0));
         }
         self.block(tracer, Waker::Io(Channel::Any))
