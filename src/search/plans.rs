@@ -374,9 +374,6 @@ impl<S: Subject> Target for Plans<'_, S> {
 
     /// Runs the queued rounds, however long that takes: to stop by the clock would change the order of runs.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
-        if let Some(failure) = self.repeat_failed_probe() {
-            return Ok(vec![failure]);
-        }
         let SearchContext { job, observer } = self.context;
         let has_total = job.policy().plans_runs && !self.campaign.request().runs.is_empty();
         let mut on_run = observer.begin_runs(
@@ -387,6 +384,11 @@ impl<S: Subject> Target for Plans<'_, S> {
         let failures = self.campaign.advance(&*self.under_test.subject, on_run);
         for why in self.campaign.pool().skipped.drain(..) {
             observer.note(&why);
+        }
+        // A check's own runs come first, since they may show a graver failure. An open search has no end to wait for.
+        if failures.is_empty() && (self.campaign.progress().is_finished || !job.policy().plans_runs)
+        {
+            return Ok(self.repeat_failed_probe().into_iter().collect());
         }
         let failure = |mut first: FirstFailure| {
             #[cfg(feature = "programs")]
