@@ -211,7 +211,9 @@ impl KeptRun {
         let guarantee = self.plan.setup.assumes.first()?;
         let breach = self.observed.breach.as_ref();
         let label = breach.map_or_default(|breach| match breach {
-            Breach::Stall(Stall::Unanswered(clause)) => format!(": {}", Outside(clause)),
+            Breach::Stall(Stall::Unanswered(clause)) => {
+                format!(": {}, since {}", breach.label(), Outside(clause))
+            }
             breach => format!(": {}", breach.label()),
         });
         let remedy = match guarantee {

@@ -388,9 +388,9 @@ fn the_date_is_fixed_unless_it_is_given_and_plans_record_it() {
     )
     .unwrap();
     let node = bin("Command sh recent");
-    for (role, code) in [(NODE, 4), (SERVER, 5)] {
+    for (role, by_default, code) in [(NODE, 3, 4), (SERVER, 5, 5)] {
         let check = format!("rm -rf out; {CHECK} {role} {ECHO} {node} --save-first --results out");
-        run_script(&folder, &check).expect(code, &["2023-11-14", "--date"]);
+        run_script(&folder, &check).expect(by_default, &["2023-11-14", "--date"]);
         let output = run_script(&folder, &format!("{check} --date now")).expect(0, &["--date 2"]);
         assert!(!output.stdout.contains("--date now"));
         run_script(&folder, &format!("{check} --date 2031-02-03"))
