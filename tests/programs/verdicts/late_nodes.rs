@@ -45,11 +45,15 @@ impl Case {
         self.run("check", &format!("late_set.py {habits}"), &flags, code)
     }
 
-    fn saved_plan(&self) -> Json {
+    fn saved(&self, file: &str) -> String {
         let mut folders = fs::read_dir(self.0.join("sibcheck-results")).unwrap();
-        let plan =
-            folders.find_map(|folder| fs::read(folder.unwrap().path().join("plan.json")).ok());
-        serde_json::from_slice(&plan.unwrap()).unwrap()
+        let text =
+            folders.find_map(|folder| fs::read_to_string(folder.unwrap().path().join(file)).ok());
+        text.unwrap()
+    }
+
+    fn saved_plan(&self) -> Json {
+        serde_json::from_str(&self.saved("plan.json")).unwrap()
     }
 }
 
@@ -91,6 +95,28 @@ fn nodes_without_timers_are_not_awaited() {
     };
     let report = case.replay(CUT_OFF, "", "", 1);
     assert!(!report.contains("--converges-within"), "{report}");
+}
+
+#[test]
+fn a_store_that_converges_at_once_gets_no_long_wait() {
+    let Some(case) = Case::new("prompt") else {
+        return;
+    };
+    let flags = "--nodes 3 --time virtual --period 100ms --faults none --seed 1 --save-first";
+    case.run(
+        "check",
+        "replicas.py OneWinner",
+        &format!("{flags} {SMALL}"),
+        0,
+    );
+    let history = case.saved("history.jsonl");
+    let events = history
+        .lines()
+        .map(|line| serde_json::from_str::<Json>(line).unwrap());
+    let end = events
+        .filter_map(|event| event["invoked_ns"].as_u64())
+        .max();
+    assert!(end.unwrap() < 30_000_000_000, "{history}");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::{
     nodes::{Grace, Nodes, Output, WaitLimits},
     plans::Time,
     simulation::{FaultKind, Nanos},
-    workloads::{Clients, Workload, WorkloadName},
+    workloads::{Clients, ReplicaObserver, Workload, WorkloadName},
 };
 
 /// The minimum time that programs get to converge after the end of all faults, as in Maelstrom.
@@ -345,7 +345,11 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         if self.plan.claim == Claim::Linearizable {
             return false;
         }
-        let violated = self.client_state.violations(&self.history);
+        // Without its observations, a store that need not keep siblings would seem to drop them.
+        let (mut history, channels) = (self.history.clone(), self.channels());
+        self.client_state
+            .attach_observations(&mut history, channels);
+        let violated = self.client_state.violations(&history);
         violated.into_iter().any(Invariant::needs_convergence)
     }
 

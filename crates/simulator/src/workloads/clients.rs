@@ -165,7 +165,7 @@ pub trait ReplicaObserver<W: Workload> {
     /// Records the inspection of a write.
     fn on_inspection(&mut self, _write: OpId, _inspection: Inspection) {}
 
-    /// Adds what was observed of replicas to the history. Called when the run is over. Returns whether a node knew of a write
+    /// Adds what was observed of replicas to the history. Called after final reads. Returns whether a node knew of a write
     /// that no message had carried to it.
     fn attach_observations(
         &mut self,

@@ -300,7 +300,7 @@ impl workloads::ReplicaObserver<Siblings> for Clients {
     }
 
     fn attach_observations(&mut self, history: &mut History, channels: Channels) -> bool {
-        self.observations.take().is_some_and(|observations| {
+        self.observations.clone().is_some_and(|observations| {
             observations.attach(history, channels, |key, sibling| self.writer(key, sibling))
         })
     }

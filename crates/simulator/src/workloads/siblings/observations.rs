@@ -14,7 +14,7 @@ use sibcheck_checkers::history::{
 use crate::workloads::{CausalKnowledge, Channels, Inspection};
 
 /// The observations of one run.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Observations {
     nodes: u32,
     keeps_siblings: Option<bool>,
