@@ -32,7 +32,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
 
     /// Checks the history if that is due, and returns whether the run should end.
     pub(super) fn fails_periodic_check(&mut self) -> bool {
-        if self.cluster.nodes.processes().is_none() || self.stage == RunStage::Recovery {
+        // The end of a long wait shows what the violation has done to clients.
+        let is_waiting = self.has_lagged || self.stage == RunStage::Recovery;
+        if self.cluster.nodes.processes().is_none() || is_waiting {
             return false;
         }
         let usage = self.cluster.nodes.usage();
