@@ -110,7 +110,6 @@ fn state_outside_a_run_makes_a_failure_inconclusive() {
     let shared = Temporary::new("shared").unwrap();
     let journal = shared.path().join("journal").display().to_string();
     for time in ["virtual", "lockstep", "real"] {
-        let journal = format!("{journal}-{time}");
         check(&folder, &journal, &format!("--time {time}")).expect(3, &[&journal]);
     }
 }
