@@ -5,7 +5,8 @@ use sibcheck_campaign::{Campaign, CampaignState};
 use sibcheck_checkers::Claim;
 use sibcheck_driver::program_under_test::Experiment;
 use sibcheck_results::{
-    NO_VIRTUAL_TIME, ProgramFigures, RowState, SubjectResult, ToleratedDeviation,
+    NEGATIVE_ADDITIONS, NO_VIRTUAL_TIME, ProgramFigures, RowState, SubjectResult,
+    ToleratedDeviation,
 };
 use sibcheck_simulator::{
     facts,
@@ -212,11 +213,11 @@ pub(super) fn add_figures(
         && checked.shape.program == Some(Dialect::PN_COUNTER)
         && !checked.basis.is_of_kept_plan;
     if has_decrements && checked.proof.is_none() && checked.tally.writes.ok > 0 {
-        let row = RowState::Passed.row("negative additions", "every node subtracted in a probe");
+        let row = RowState::Passed.row(NEGATIVE_ADDITIONS, "every node subtracted in a probe");
         checked.basis.vocabulary.push(row);
     } else if facts.has_failed(Experiment::Decrement) {
         let why = "not every node subtracted in a probe; to test them: --dialect pn-counter";
-        let row = RowState::DoesNotApply.row("negative additions", why);
+        let row = RowState::DoesNotApply.row(NEGATIVE_ADDITIONS, why);
         checked.basis.vocabulary.push(row);
     }
     let tolerated = subject.tolerated().into_iter();

@@ -86,6 +86,9 @@ impl RowState {
     }
 }
 
+/// The name of the row on whether a counter got negative numbers.
+pub const NEGATIVE_ADDITIONS: &str = "negative additions";
+
 /// One thing that a verdict covers or leaves out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CoverageRow {

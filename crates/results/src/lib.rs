@@ -36,7 +36,7 @@ mod subject;
 mod verify;
 
 pub use basis::{Basis, Condition, NO_VIRTUAL_TIME, Setting};
-pub use covers::{Aspect, CoverageRow, RowState, grouped};
+pub use covers::{Aspect, CoverageRow, NEGATIVE_ADDITIONS, RowState, grouped};
 pub use program::ProgramFigures;
 pub use proof::Proof;
 pub use search::Report;

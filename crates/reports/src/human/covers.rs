@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_results::{CoverageRow, RowState, SubjectResult, grouped};
+use sibcheck_results::{CoverageRow, NEGATIVE_ADDITIONS, RowState, SubjectResult, grouped};
 use sibcheck_simulator::simulation::FaultName;
 
 use super::text::{count, wrapped};
@@ -73,7 +73,7 @@ pub(super) fn write_unsupported(
         names.extend(
             omitted
                 .map(|row| row.name.as_str())
-                .filter(|name| restarts.contains(name)),
+                .filter(|name| restarts.contains(name) || *name == NEGATIVE_ADDITIONS),
         );
     }
     if names.is_empty() {
