@@ -113,6 +113,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             return;
         }
         self.stage = RunStage::FinalReads;
+        self.wait.begin_reads(self.mark());
         self.was_quiescent = if self.reads_once() {
             // Flushing buffered updates to a service just after the last request does not indicate a polling
             // timer.

@@ -55,6 +55,8 @@ pub(super) struct LongWait {
     began: Nanos,
     /// The start of the latest pause, or else of the wait.
     latest: Mark,
+    /// The start of the final reads after that pause, if it has had any.
+    reads_began: Option<Mark>,
     /// The cost at which it is cut short, once the expected time is over.
     max_cost: Option<u64>,
     /// Whether it has had a pause.
@@ -71,6 +73,11 @@ impl LongWait {
         }
     }
 
+    /// Notes that a round of final reads begins. One at silent nodes lasts for seconds, and the next will cost as much again.
+    pub(super) const fn begin_reads(&mut self, now: Mark) {
+        self.reads_began = Some(now);
+    }
+
     /// How long it has lasted.
     pub(super) const fn span(&self, now: Mark) -> Nanos {
         now.time.since(self.began)
@@ -84,11 +91,13 @@ impl LongWait {
     ) -> Result<Nanos, FailedWait> {
         let span = self.span(now);
         let before = std::mem::replace(&mut self.latest, now);
+        let reads_began = self.reads_began.take().unwrap_or(now);
         let max_pause = if span < limits.expected {
             limits.expected.since(span)
         } else if span < limits.longest {
             let max_cost = *self.max_cost.get_or_insert(now.cost + limits.max_cost);
-            let cost_left = max_cost.saturating_sub(now.cost);
+            let of_reads = now.cost.saturating_sub(reads_began.cost);
+            let cost_left = max_cost.saturating_sub(now.cost + of_reads);
             if cost_left <= limits.max_cost / LAST_PART {
                 let end = WaitEnd::Cost;
                 return Err(FailedWait { span, end });
@@ -167,6 +176,24 @@ mod tests {
         let all = vec![20, 40, 80, 160, 320, 600];
         assert_eq!(ends(0, 600, 10), (all, WaitEnd::Limit));
         assert_eq!(ends(0, 0, 10), (vec![], WaitEnd::Limit));
+    }
+
+    #[test]
+    fn no_pause_follows_reads_that_cannot_be_afforded_again() {
+        let limits = WaitLimits {
+            longest: SECOND.times(600),
+            max_cost: MAX_COST,
+            ..WaitLimits::default()
+        };
+        for (cost, goes_on) in [(MAX_COST / 2, true), (MAX_COST, false)] {
+            let mut wait = LongWait::new(Mark::default());
+            wait.begin_reads(Mark::default());
+            let time = SECOND.times(10);
+            assert_eq!(
+                wait.next_pause(limits, Mark { time, cost }).is_ok(),
+                goes_on
+            );
+        }
     }
 
     #[test]
