@@ -208,18 +208,7 @@ pub(super) fn add_figures(
         }),
     };
     add_vocabulary(checked, prepared);
-    // A counter keeps the name of its dialect if it gets negative numbers as a guess.
-    let has_decrements = *subject.dialect() == Dialect::G_COUNTER
-        && checked.shape.program == Some(Dialect::PN_COUNTER)
-        && !checked.basis.is_of_kept_plan;
-    if has_decrements && checked.proof.is_none() && checked.tally.writes.ok > 0 {
-        let row = RowState::Passed.row(NEGATIVE_ADDITIONS, "every node subtracted in a probe");
-        checked.basis.vocabulary.push(row);
-    } else if facts.has_failed(Experiment::Decrement) {
-        let why = "not every node subtracted in a probe; to test them: --dialect pn-counter";
-        let row = RowState::DoesNotApply.row(NEGATIVE_ADDITIONS, why);
-        checked.basis.vocabulary.push(row);
-    }
+    let has_decrements = add_negative_additions(checked, prepared);
     let tolerated = subject.tolerated().into_iter();
     checked.basis.profile =
         (program.has_file || program.selector.no_profile).then(|| program.selector.to_string());
@@ -291,4 +280,22 @@ pub(super) fn add_figures(
             .collect(),
         refused: campaign.error.as_ref().map(ToString::to_string),
     });
+}
+
+/// Adds the row on the negative numbers of a detected counter, and returns whether its plans had them as a guess.
+fn add_negative_additions(checked: &mut SubjectResult, prepared: &PreparedProgram) -> bool {
+    let PreparedProgram { subject, facts, .. } = prepared;
+    // A counter keeps the name of its dialect if it gets negative numbers as a guess.
+    let has_decrements = *subject.dialect() == Dialect::G_COUNTER
+        && checked.shape.program == Some(Dialect::PN_COUNTER)
+        && !checked.basis.is_of_kept_plan;
+    if has_decrements && checked.proof.is_none() && checked.tally.writes.ok > 0 {
+        let row = RowState::Passed.row(NEGATIVE_ADDITIONS, "every node subtracted in a probe");
+        checked.basis.vocabulary.push(row);
+    } else if facts.has_failed(Experiment::Decrement) {
+        let why = "not every node subtracted in a probe; to test them: --dialect pn-counter";
+        let row = RowState::DoesNotApply.row(NEGATIVE_ADDITIONS, why);
+        checked.basis.vocabulary.push(row);
+    }
+    has_decrements
 }
