@@ -10,8 +10,8 @@ use crate::{
     workloads::Workload,
 };
 
-/// A wait ends when less than this part of its cost is left, since a further pause would be too short to matter.
-const LAST_PART: u64 = 10;
+/// A wait ends when at most its limit of cost divided by this is left, since a further pause would be too short to matter.
+const MIN_COST_LEFT_DIVISOR: u64 = 10;
 
 /// So many bytes between nodes take about as much CPU time as one event.
 const BYTES_PER_EVENT: u64 = 1_024;
@@ -98,7 +98,7 @@ impl LongWait {
             let max_cost = *self.max_cost.get_or_insert(now.cost + limits.max_cost);
             let of_reads = now.cost.saturating_sub(reads_began.cost);
             let cost_left = max_cost.saturating_sub(now.cost + of_reads);
-            if cost_left <= limits.max_cost / LAST_PART {
+            if cost_left <= limits.max_cost / MIN_COST_LEFT_DIVISOR {
                 let end = WaitEnd::Cost;
                 return Err(FailedWait { span, end });
             }

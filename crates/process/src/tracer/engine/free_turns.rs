@@ -17,7 +17,7 @@ use sibcheck_base::node_clock::RunTimeNs;
 /// The reserve of a new program, and the most turns that follow one input.
 const MAX_TURNS: u32 = 4_096;
 
-/// The turns before the first look at the output. Each further look comes after as many as all before, up to [`MAX_UNSEEN_TURNS`].
+/// The turns before the output is first checked. The interval then doubles, up to [`MAX_UNSEEN_TURNS`].
 const MIN_UNSEEN_TURNS: u32 = 4;
 const MAX_UNSEEN_TURNS: u32 = 256;
 
@@ -25,16 +25,16 @@ const MAX_UNSEEN_TURNS: u32 = 256;
 const MAX_LINES: u64 = 1_000;
 const TIME_PER_LINE: RunTimeNs = 10_000_000;
 
-/// How long a turn blocks for such a look, in nanoseconds.
-pub(super) const LOOK: RunTimeNs = 10_000;
+/// How long a turn blocks so that the output can be checked, in nanoseconds.
+pub(super) const OUTPUT_CHECK: RunTimeNs = 10_000;
 
 /// What happens in one turn of a loop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Turn {
     /// It takes no time.
     Free,
-    /// It blocks for [`LOOK`].
-    Look,
+    /// It blocks for [`OUTPUT_CHECK`].
+    OutputCheck,
     /// The loop is taken to have nothing to do, so time passes.
     Slow,
 }
@@ -49,10 +49,10 @@ pub(super) struct FreeTurns {
     /// The turns since the latest grant, and how many of them are free.
     taken: u32,
     granted: u32,
-    /// The turn of the next look.
-    next_look: u32,
-    /// Whether the latest turn was a look.
-    is_looking: bool,
+    /// The turn of the next output check.
+    next_check: u32,
+    /// Whether the latest turn was an output check.
+    is_checking: bool,
     /// Whether the latest input has had no output yet.
     awaits_output: bool,
     /// The turns that have led from input to the latest output.
@@ -60,7 +60,7 @@ pub(super) struct FreeTurns {
     /// The most turns that have led from input to a response.
     needed: u32,
     reserve: u32,
-    /// When the lines of free turns will have had their time.
+    /// The state of the rate limit on output: each line of a free turn moves this time on by [`TIME_PER_LINE`].
     paid_until: RunTimeNs,
 }
 
@@ -71,8 +71,8 @@ impl Default for FreeTurns {
             have_others_run: false,
             taken: 0,
             granted: 0,
-            next_look: 0,
-            is_looking: false,
+            next_check: 0,
+            is_checking: false,
             awaits_output: false,
             until_output: 0,
             needed: MIN_UNSEEN_TURNS / 2,
@@ -96,17 +96,17 @@ impl FreeTurns {
     /// Counts a turn of a thread whose loop would be slowed down.
     pub(super) fn take(&mut self, tid: i32, now: RunTimeNs) -> Turn {
         self.loops.insert(tid);
-        self.is_looking = false;
+        self.is_checking = false;
         if self.taken >= self.granted || self.paid_until > now + MAX_LINES * TIME_PER_LINE {
             return Turn::Slow;
         }
         self.taken += 1;
-        if self.taken < self.next_look || self.taken == self.granted {
+        if self.taken < self.next_check || self.taken == self.granted {
             return Turn::Free;
         }
-        self.next_look += self.taken.min(MAX_UNSEEN_TURNS);
-        self.is_looking = true;
-        Turn::Look
+        self.next_check += self.taken.min(MAX_UNSEEN_TURNS);
+        self.is_checking = true;
+        Turn::OutputCheck
     }
 
     /// Notes that the program is idle after so many lines of input and output.
@@ -120,7 +120,7 @@ impl FreeTurns {
         } else if self.awaits_output && is_used_up {
             self.reserve /= 2;
         }
-        if self.taken > 0 && !self.is_looking {
+        if self.taken > 0 && !self.is_checking {
             // The loop has used them all, or has blocked by itself.
             (self.taken, self.granted) = (0, 0);
         }
@@ -142,7 +142,7 @@ impl FreeTurns {
     fn grant(&mut self) {
         let reserve = if self.awaits_output { self.reserve } else { 0 };
         self.granted = MAX_TURNS.min(2 * self.needed + reserve);
-        (self.taken, self.next_look) = (0, MIN_UNSEEN_TURNS);
+        (self.taken, self.next_check) = (0, MIN_UNSEEN_TURNS);
         self.have_others_run = false;
     }
 }

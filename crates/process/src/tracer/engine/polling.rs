@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use sibcheck_base::node_clock::{NodeClock, RunTimeNs};
 
 use super::{
-    free_turns::{LOOK, Turn},
+    free_turns::{OUTPUT_CHECK, Turn},
     timeout::Timeout,
 };
 
@@ -108,7 +108,7 @@ pub(super) struct Polling {
     event_polls: u32,
     /// If it is busy-polling: the number of its latest consecutive polls that found no input.
     empty_polls: Option<u32>,
-    /// Whether its current poll blocks only for a [`LOOK`].
+    /// Whether its current poll blocks only for an [`OUTPUT_CHECK`].
     is_looking: bool,
 }
 
@@ -124,10 +124,10 @@ impl Polling {
         }
         if let Some(count) = self.empty_polls {
             let turn = take_turn();
-            self.is_looking = turn == Turn::Look;
+            self.is_looking = turn == Turn::OutputCheck;
             return match turn {
                 Turn::Free => None,
-                Turn::Look => Some(LOOK),
+                Turn::OutputCheck => Some(OUTPUT_CHECK),
                 Turn::Slow => Some(INITIAL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS)),
             };
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_base::node_clock::RunTimeNs;
 
-use super::free_turns::{LOOK, Turn};
+use super::free_turns::{OUTPUT_CHECK, Turn};
 
 /// How long a read blocks after the program had input. Each further one blocks twice as long, up to [`MAX_PAUSE`].
 const FIRST_PAUSE: RunTimeNs = 1_000_000;
@@ -60,7 +60,7 @@ impl Watchers {
         }
         let pause = match take_turn() {
             Turn::Free => return None,
-            Turn::Look => LOOK,
+            Turn::OutputCheck => OUTPUT_CHECK,
             Turn::Slow => {
                 let next = MAX_PAUSE.min(2 * own.pause);
                 std::mem::replace(&mut own.pause, next)
