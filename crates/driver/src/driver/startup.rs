@@ -2,7 +2,8 @@
 //! greeting (a setup request such as `topology`), and clients begin when every node has responded to both.
 //!
 //! The simulated network does not run meanwhile. If a node waits for a service or for a peer before it responds, the
-//! message is delivered directly. If it waits for the lock of a file, the others go on, since one of them may hold it. All other output stays in the node's outbox until the run begins.
+//! message is delivered directly. If it waits for the lock of a file, the others go on, since one of them may hold it.
+//! All other output stays in the node's outbox until the run begins.
 
 use std::{ops::Range, thread, time::Duration};
 

@@ -15,7 +15,8 @@ const LONGEST_WAIT: Nanos = Nanos::from_millis(600_000);
 /// The events after which that wait is cut short. A program in Python needs about three CPU seconds for that many.
 const MAX_COST: u64 = 25_000;
 
-/// The same for each of the runs that narrow and confirm a failure. The whole wait has not helped its first run.
+/// The limit of events for each run that narrows or confirms a failure. It is lower, since the whole wait has not helped
+/// the first failing run.
 const MAX_FOLLOW_UP_COST: u64 = MAX_COST / 5;
 
 impl ProgramUnderTest {

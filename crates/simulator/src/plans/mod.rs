@@ -312,7 +312,7 @@ impl Plan {
         /// anti-entropy of generated plans.
         const EACH_NODE: u64 = 500_000;
         const EACH_OPERATION: u64 = 2_000;
-        /// The same for each second of a scenario or of the wait.
+        /// The events that a node may have in each second of a scenario or of the wait.
         const EACH_SECOND: u64 = 2_000;
         /// Some minutes.
         const MAX_EVENTS: u64 = 500_000_000;

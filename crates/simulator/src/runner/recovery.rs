@@ -1,8 +1,9 @@
 //! Checks that a store serves while no fault is in place.
 //!
 //! After the final reads, a client writes a new key, and reads until it gets that write back. It tries the nodes in turn, for as
-//! long as a run may settle, and a program also gets the [long wait](super::long_wait). These operations join the history only if they violate its claim, and stay in the trace only if
-//! they did not succeed. So a run that recovers is recorded exactly as it is without this step.
+//! long as a run may settle, and a program also gets the [long wait](super::long_wait). These operations join the
+//! history only if they violate its claim, and stay in the trace only if they did not succeed.
+//! So a run that recovers is recorded exactly as it is without this step.
 
 use std::{collections::BTreeSet, fmt};
 
