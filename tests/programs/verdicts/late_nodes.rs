@@ -211,9 +211,9 @@ fn a_healthy_cluster_owes_a_response_unless_it_needs_a_quorum() {
     check("--recovers=false", 0);
     check("--needs-quorum", 0);
 
-    let alone: String = (1..=6)
+    let alone = [1, 2, 3, 4, 5, 6]
         .map(|element| format!("add {element} via n2\n"))
-        .collect();
+        .concat();
     assert_says(&case.replay(&alone, "ignores", "", 3), "n2 never responded");
     case.replay(&alone, "", "", 0);
     case.replay(&format!("partition n3\nheal\n{alone}"), "ignores", "", 0);
