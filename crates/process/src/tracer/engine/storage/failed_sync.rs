@@ -10,7 +10,7 @@ use std::{
     os::unix::fs::{FileExt, MetadataExt},
 };
 
-use super::{super::memory::page_bytes, Extent, Snapshot, Storage, SyncId};
+use super::{super::memory::page_bytes, Extent, Snapshot, Storage, SyncId, WHOLE};
 use crate::sparse::{for_each_difference, read_range};
 
 /// The content of each such page, by inode and offset. A page with other content was written through a mapping.
@@ -35,7 +35,7 @@ impl Storage {
     /// Records a synchronous write that has changed its file, but whose sync has failed.
     pub(in super::super) fn record_failed_write(&mut self, extent: Extent, drops_pages: bool) {
         if let Ok(file) = extent.file.metadata() {
-            self.on_write(file.ino(), extent.range.clone().unwrap_or(0..u64::MAX));
+            self.on_write(file.ino(), extent.range.clone().unwrap_or(WHOLE));
         }
         let sync = self.begin_sync([extent]);
         self.fail_sync(sync, drops_pages);
@@ -47,16 +47,13 @@ impl Storage {
             self.synced_content(snapshot.inode)?,
         );
         let length = content.metadata()?.len();
-        let range = snapshot.range.clone().unwrap_or(0..length);
         let mut pages = BTreeSet::new();
-        for_each_difference(
-            &content,
-            durable.as_ref(),
-            range.start..range.end.min(length),
-            |offset| {
+        for range in snapshot.ranges.as_deref().unwrap_or(&[WHOLE]) {
+            let range = range.start..range.end.min(length);
+            for_each_difference(&content, durable.as_ref(), range, |offset| {
                 pages.insert(offset - offset % page_bytes());
-            },
-        )?;
+            })?;
+        }
         for page in pages {
             let bytes = read_range(&content, page, page_bytes())?;
             self.unwritten.insert((snapshot.inode, page), bytes);
@@ -70,7 +67,7 @@ impl Storage {
     }
 
     /// Records that the pages that begin in a range of a file were written or removed.
-    pub(super) fn on_write(&mut self, inode: u64, range: Range<u64>) {
+    pub(super) fn forget_unwritten(&mut self, inode: u64, range: &Range<u64>) {
         let pages = (inode, range.start)..(inode, range.end);
         self.unwritten.extract_if(pages, |_, _| true).for_each(drop);
     }

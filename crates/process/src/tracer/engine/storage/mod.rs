@@ -20,18 +20,20 @@
 //! - A file that loses data has the modification time of its last sync.
 //! - Everything that a program finds when it starts counts as synced: writeback has completed by then.
 //!
-//! So, unless a sync fails, only syscalls that sync or truncate matter, not how a file was written: by a syscall, through a mapping, or by the kernel on
+//! It does not matter how a file was written: by a syscall, through a mapping, or by the kernel on
 //! behalf of another. A syscall that cannot be tracked makes the durable state unknown. Then a power loss loses
 //! nothing, so that no program is blamed for losing data that a real disk might have kept.
 //!
 //! # Cost
 //!
-//! A sync copies the file, without its holes, and lists the folder: O(file size + names in the folder). A start and a
-//! power loss cost O(total size + names in the folder). Tracked files are kept open, so that their inode numbers are
+//! A sync copies the pages that were written since the last one, or all of a mapped file (`dirty`). It lists the folder if a name
+//! has changed (`listing`). A start and a power loss cost O(total size + names in the folder). Tracked files are kept open, so that their inode numbers are
 //! not reused.
 
 mod change;
+mod dirty;
 mod failed_sync;
+mod listing;
 mod power_loss;
 mod tear;
 
@@ -42,6 +44,7 @@ use std::{
     ops::Range,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use rustix::fs::Timespec;
@@ -50,24 +53,9 @@ use sibcheck_base::sorting::Gather as _;
 use super::file_times::stamp_of;
 use crate::sparse::{copy, copy_bytes};
 use change::Change;
+use dirty::{DirtyRanges, WHOLE};
 use failed_sync::UnwrittenPages;
-
-/// The target of a directory entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum EntryTarget {
-    /// A file, by its inode number.
-    File(u64),
-    Folder,
-    Symlink(PathBuf),
-    /// A socket, or something on another file system: it is left unchanged.
-    Other,
-}
-
-/// All names, by path relative to the folder. A folder comes before its content.
-type NameTable = BTreeMap<PathBuf, EntryTarget>;
-
-/// The stamps of files and folders, by the same paths. That of the folder itself is empty.
-type Times = BTreeMap<PathBuf, Timespec>;
+use listing::{EntryTarget, Listing};
 
 /// A file for which the content of its last sync is kept.
 #[derive(Debug)]
@@ -103,11 +91,13 @@ struct Snapshot {
     sync: SyncId,
     inode: u64,
     source: SyncedFile,
-    /// The copy, which has the file's length but only the bytes of the range.
+    /// The copy, which has the file's length but only the bytes of the ranges, if there are any.
     path: PathBuf,
-    range: Option<Range<u64>>,
-    /// The length to which the file was last set, or 0.
-    set_length: u64,
+    ranges: Option<Vec<Range<u64>>>,
+    /// Whether the sync covers the whole file.
+    is_whole: bool,
+    /// The length that the sync makes durable, unless the file is shorter or was longer already.
+    covered_length: u64,
     /// The offsets of the pages that it leaves out, since an earlier sync of them has failed.
     unwritten: Vec<u64>,
 }
@@ -121,15 +111,17 @@ pub(super) struct Storage {
     /// The folder with the synced contents of files, by inode number.
     copies: PathBuf,
     /// The names as of the last sync.
-    names: NameTable,
-    times: Times,
+    durable: Arc<Listing>,
+    /// The latest listing, unless a syscall has changed a name since.
+    listed: Option<Arc<Listing>>,
+    dirty: DirtyRanges,
     files: BTreeMap<u64, SyncedFile>,
     last_sync: SyncId,
     /// The files that finished syncs have covered, if they are recorded.
     pub(super) synced_files: Option<crate::SharedFiles>,
     /// What the syncs in flight will make durable, oldest first.
     pending_files: Vec<Snapshot>,
-    pending_names: BTreeMap<SyncId, (NameTable, Times)>,
+    pending_names: BTreeMap<SyncId, Arc<Listing>>,
     /// The least length of synced files by unsynced truncations, by inode and by the last sync that began before them.
     truncations: BTreeMap<(u64, SyncId), u64>,
     /// The length to which each file was last set, by inode.
@@ -153,8 +145,9 @@ impl Storage {
             device: fs::metadata(folder)?.dev(),
             folder: folder.to_owned(),
             copies,
-            names: NameTable::new(),
-            times: Times::new(),
+            durable: Arc::default(),
+            listed: None,
+            dirty: DirtyRanges::default(),
             files: BTreeMap::new(),
             last_sync: SyncId::default(),
             synced_files: None,
@@ -181,7 +174,7 @@ impl Storage {
         self.unknown.get_or_insert(reason);
         // Descriptors and copies are no longer needed.
         self.files.clear();
-        self.names.clear();
+        self.durable = Arc::default();
         self.pending_files.clear();
         self.pending_names.clear();
         let _ = fs::remove_dir_all(&self.copies);
@@ -190,12 +183,33 @@ impl Storage {
     /// Records a finished write. If it `is_synchronous`, its sync takes no further time.
     pub(super) fn record_write(&mut self, extent: Extent, is_synchronous: bool) {
         if let Ok(file) = extent.file.metadata() {
-            self.on_write(file.ino(), extent.range.clone().unwrap_or(0..u64::MAX));
+            self.on_write(file.ino(), extent.range.clone().unwrap_or(WHOLE));
         }
         if is_synchronous {
             let sync = self.begin_sync([extent]);
             self.end_sync(sync);
         }
+    }
+
+    /// Records that a range of a file was written or removed.
+    fn on_write(&mut self, inode: u64, range: Range<u64>) {
+        self.forget_unwritten(inode, &range);
+        self.dirty.add(inode, self.last_sync, range);
+    }
+
+    /// Records that any part of a file may have changed, as when a hole is punched.
+    pub(super) fn on_allocate(&mut self, inode: u64) {
+        self.dirty.add(inode, self.last_sync, WHOLE);
+    }
+
+    /// Records that a file can change without a syscall from now on.
+    pub(super) fn never_follow(&mut self, inode: u64) {
+        self.dirty.never_follow(inode);
+    }
+
+    /// Records that a name may have been added or removed, or that a time was set.
+    pub(super) fn on_name_change(&mut self) {
+        self.listed = None;
     }
 
     /// Records a sync of all files that takes no time.
@@ -218,25 +232,25 @@ impl Storage {
         }
     }
 
-    /// Begins a sync of files or folders, which includes all names. O(file sizes + names in the folder).
+    /// Begins a sync of files or folders, which includes all names.
     pub(super) fn begin_sync(&mut self, extents: impl IntoIterator<Item = Extent>) -> SyncId {
-        self.begin_with(|storage, _| {
+        self.begin_with(|storage, listing| {
             extents
                 .into_iter()
-                .try_for_each(|extent| storage.snapshot(extent))
+                .try_for_each(|extent| storage.snapshot(extent, listing))
         })
     }
 
-    /// Begins a sync of all files. O(total size + names in the folder).
+    /// Begins a sync of all files.
     pub(super) fn begin_sync_of_all(&mut self) -> SyncId {
-        self.begin_with(|storage, names| {
+        self.begin_with(|storage, listing| {
             let mut seen = BTreeSet::new();
-            for (path, entry) in names {
+            for (path, entry) in &listing.names {
                 if let EntryTarget::File(inode) = entry
                     && seen.insert(*inode)
                 {
                     match File::open(storage.folder.join(path)) {
-                        Ok(file) => storage.snapshot(file.into())?,
+                        Ok(file) => storage.snapshot(file.into(), listing)?,
                         // Removed meanwhile.
                         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                         Err(error) => return Err(error),
@@ -249,15 +263,17 @@ impl Storage {
 
     fn begin_with(
         &mut self,
-        take_snapshots: impl FnOnce(&mut Self, &NameTable) -> io::Result<()>,
+        take_snapshots: impl FnOnce(&mut Self, &Listing) -> io::Result<()>,
     ) -> SyncId {
         self.last_sync.0 += 1;
         self.track(|storage| {
-            let (names, times) = scan(&storage.folder, storage.device)?;
-            take_snapshots(storage, &names)?;
-            storage
-                .pending_names
-                .insert(storage.last_sync, (names, times));
+            let listing = match storage.listed.take() {
+                Some(listing) if listing.has_same_stamps(&storage.folder) => listing,
+                _ => Listing::of(&storage.folder, storage.device)?.into(),
+            };
+            take_snapshots(storage, &listing)?;
+            storage.listed = Some(Arc::clone(&listing));
+            storage.pending_names.insert(storage.last_sync, listing);
             Ok(())
         });
         self.last_sync
@@ -282,10 +298,12 @@ impl Storage {
             }
             self.track(|storage| storage.commit(snapshot));
         }
-        if let Some((names, times)) = self.pending_names.remove(&sync) {
+        if let Some(listing) = self.pending_names.remove(&sync) {
             self.pending_names.retain(|other, _| *other > sync);
-            (self.names, self.times) = (names, times);
-            self.forget_removed();
+            if !Arc::ptr_eq(&listing, &self.durable) {
+                self.durable = listing;
+                self.forget_removed();
+            }
         }
     }
 
@@ -299,7 +317,11 @@ impl Storage {
     }
 
     /// Saves a copy of the current content of a file. Anything but a regular file on this device is ignored.
-    fn snapshot(&mut self, Extent { mut file, range }: Extent) -> io::Result<()> {
+    fn snapshot(
+        &mut self,
+        Extent { mut file, range }: Extent,
+        listing: &Listing,
+    ) -> io::Result<()> {
         let metadata = file.metadata()?;
         if !metadata.is_file() || metadata.dev() != self.device {
             return Ok(());
@@ -308,16 +330,33 @@ impl Storage {
             .copies
             .join(format!("{}-{}", self.last_sync.0, self.pending_files.len()));
         let mut target = File::create_new(&path)?;
-        // The copy of a whole file skips its holes.
-        let range = range.filter(|range| range.start > 0 || range.end < metadata.len());
-        match &range {
+        let (inode, length) = (metadata.ino(), metadata.len());
+        // Only changes within the folder are recorded, and each of these stamps its file.
+        if !listing.inodes.contains(&inode) || stamp_of(&metadata).is_none() {
+            self.dirty.forget(inode);
+        }
+        let part = range.filter(|range| range.start > 0 || range.end < length);
+        let is_whole = part.is_none();
+        let (ranges, covered_length) = match part {
             Some(range) => {
-                target.set_len(metadata.len())?;
-                copy_bytes(&file, &target, range)?;
+                // What was appended beyond the range does not make the file longer yet.
+                let set_length = self.set_lengths.get(&inode).copied().unwrap_or(0);
+                let covered_length = range.end.max(set_length);
+                (Some(vec![range]), covered_length)
+            }
+            None if !listing.inodes.contains(&inode) => (None, length),
+            None => (self.dirty.begin_sync(inode, self.last_sync, length), length),
+        };
+        match &ranges {
+            Some(ranges) => {
+                target.set_len(length)?;
+                for range in ranges {
+                    copy_bytes(&file, &target, range)?;
+                }
             }
             None => copy(&mut file, &mut target)?,
         }
-        let unwritten = self.unwritten_pages(metadata.ino(), &file)?;
+        let unwritten = self.unwritten_pages(inode, &file)?;
         let source = SyncedFile {
             file,
             mode: metadata.mode(),
@@ -326,17 +365,18 @@ impl Storage {
         };
         self.pending_files.push(Snapshot {
             sync: self.last_sync,
-            inode: metadata.ino(),
+            inode,
             source,
             path,
-            range,
-            set_length: self.set_lengths.get(&metadata.ino()).copied().unwrap_or(0),
+            ranges,
+            is_whole,
+            covered_length,
             unwritten,
         });
         Ok(())
     }
 
-    /// Makes a snapshot the durable content of its file, or of its range.
+    /// Makes a snapshot the durable content of its file, or of its ranges.
     fn commit(&mut self, snapshot: Snapshot) -> io::Result<()> {
         let durable = self.copy_path(snapshot.inode);
         let least = self
@@ -344,7 +384,10 @@ impl Storage {
             .unwrap_or(u64::MAX);
         self.leave_out_unwritten(&snapshot, least)?;
         self.files.insert(snapshot.inode, snapshot.source);
-        if let Some(range) = snapshot.range {
+        if snapshot.is_whole {
+            self.dirty.end_sync(snapshot.inode, snapshot.sync);
+        }
+        if let Some(ranges) = snapshot.ranges {
             let source = File::open(&snapshot.path)?;
             let target = OpenOptions::new()
                 .write(true)
@@ -353,10 +396,11 @@ impl Storage {
                 .open(durable)?;
             let kept = target.metadata()?.len().min(least);
             target.set_len(kept)?;
-            // What was appended beyond the range does not make the file longer yet.
-            let most = kept.max(range.end).max(snapshot.set_length);
+            let most = kept.max(snapshot.covered_length);
             target.set_len(source.metadata()?.len().min(most))?;
-            copy_bytes(&source, &target, &range)?;
+            for range in &ranges {
+                copy_bytes(&source, &target, range)?;
+            }
             return fs::remove_file(snapshot.path);
         }
         // ext4 writes a file to the disk when it replaces another. A new one stays in memory.
@@ -375,7 +419,7 @@ impl Storage {
 
     /// Forgets files that are gone, which limits the number of open files.
     fn forget_removed(&mut self) {
-        let linked: BTreeSet<u64> = inodes(&self.names).gather();
+        let linked = &self.durable.inodes;
         let gone = |(inode, synced): (&u64, &SyncedFile)| {
             let removed = || {
                 synced
@@ -388,6 +432,7 @@ impl Storage {
         let gone: Vec<u64> = self.files.iter().filter_map(gone).collect();
         for inode in gone {
             self.files.remove(&inode);
+            self.dirty.forget(inode);
             self.forget_truncations(inode, SyncId(u64::MAX));
             let _ = fs::remove_file(self.copy_path(inode));
         }
@@ -395,7 +440,7 @@ impl Storage {
 
     /// Opens a file of the folder by its inode number, if it has a name. O(names in the folder).
     pub(super) fn open_inode(&self, inode: u64) -> Option<File> {
-        let (names, _) = scan(&self.folder, self.device).ok()?;
+        let names = Listing::of(&self.folder, self.device).ok()?.names;
         let (path, _) = names
             .iter()
             .find(|(_, entry)| **entry == EntryTarget::File(inode))?;
@@ -411,54 +456,6 @@ impl Drop for Storage {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.copies);
     }
-}
-
-fn inodes(names: &NameTable) -> impl Iterator<Item = u64> {
-    names.values().filter_map(|entry| match entry {
-        EntryTarget::File(inode) => Some(*inode),
-        _ => None,
-    })
-}
-
-/// Lists the names in a folder and below. Names removed meanwhile may be missing.
-fn scan(folder: &Path, device: u64) -> io::Result<(NameTable, Times)> {
-    crate::node_folder::refuse_link(folder)?;
-    let mut names = NameTable::new();
-    let mut times = Times::new();
-    let own_time = fs::metadata(folder).ok().as_ref().and_then(stamp_of);
-    times.extend(own_time.map(|time| (PathBuf::new(), time)));
-    let mut pending = vec![PathBuf::new()];
-    while let Some(relative) = pending.pop() {
-        let entries = match fs::read_dir(folder.join(&relative)) {
-            Ok(entries) => entries,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            Err(error) => return Err(error),
-        };
-        for dir_entry in entries {
-            let dir_entry = dir_entry?;
-            let path = relative.join(dir_entry.file_name());
-            let metadata = match dir_entry.metadata() {
-                Ok(metadata) => metadata,
-                Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-                Err(error) => return Err(error),
-            };
-            let entry = if metadata.dev() != device {
-                EntryTarget::Other
-            } else if metadata.is_file() {
-                EntryTarget::File(metadata.ino())
-            } else if metadata.is_dir() {
-                pending.push(path.clone());
-                EntryTarget::Folder
-            } else if metadata.is_symlink() {
-                EntryTarget::Symlink(fs::read_link(dir_entry.path())?)
-            } else {
-                EntryTarget::Other
-            };
-            times.extend(stamp_of(&metadata).map(|time| (path.clone(), time)));
-            names.insert(path, entry);
-        }
-    }
-    Ok((names, times))
 }
 
 #[cfg(test)]

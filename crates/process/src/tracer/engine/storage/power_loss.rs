@@ -6,6 +6,7 @@ use std::{
     io,
     os::unix::fs::{MetadataExt, PermissionsExt},
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use sibcheck_base::{
@@ -14,8 +15,8 @@ use sibcheck_base::{
 };
 
 use super::{
-    super::file_times::stamp_of, EntryTarget, NameTable, Storage, SyncId, SyncedFile, Times,
-    change::Change, scan, tear,
+    super::file_times::stamp_of, EntryTarget, Listing, Storage, SyncId, SyncedFile, change::Change,
+    tear,
 };
 use crate::{
     node_folder::{NodeFolder, refuse_link},
@@ -33,21 +34,17 @@ impl Storage {
             return Ok(None);
         }
         // This comes first, since opening the folder gives some files new inodes.
-        let (present, present_times) = scan(&self.folder, self.device)?;
+        let listing = Listing::of(&self.folder, self.device)?;
+        let present = &listing.names;
         let folder = NodeFolder::open(&self.folder)?;
         for path in folder.detached_files() {
             if let Some(EntryTarget::File(inode)) = present.get(path) {
                 self.adopt(*inode, path)?;
             }
         }
-        let (names, times) = if keeps_names {
-            (present.clone(), present_times)
-        } else {
-            (
-                std::mem::take(&mut self.names),
-                std::mem::take(&mut self.times),
-            )
-        };
+        let durable = Arc::clone(&self.durable);
+        let kept = if keeps_names { &listing } else { &durable };
+        let names = &kept.names;
         let mut reverted = BTreeMap::new();
         // Remove the content of a folder before the folder itself.
         for (path, entry) in present.iter().rev() {
@@ -75,7 +72,7 @@ impl Storage {
                 reverted.insert(path.clone(), change);
             }
         }
-        for (path, entry) in &names {
+        for (path, entry) in names {
             if present.get(path) == Some(entry) {
                 continue;
             }
@@ -100,7 +97,7 @@ impl Storage {
             reverted.insert(path.clone(), change);
         }
         self.reverted = reverted;
-        self.restore_times(&folder, &names, &times);
+        self.restore_times(&folder, kept);
         Ok(Some(self.reverted.len() as u64))
     }
 
@@ -123,7 +120,7 @@ impl Storage {
     }
 
     /// Gives the reverted files and their folders their durable times.
-    fn restore_times(&self, folder: &NodeFolder, names: &NameTable, times: &Times) {
+    fn restore_times(&self, folder: &NodeFolder, Listing { names, times, .. }: &Listing) {
         let paths = self
             .reverted
             .keys()

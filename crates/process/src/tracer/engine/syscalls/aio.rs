@@ -18,7 +18,7 @@ use super::{
     },
     Call, Decision, EntryAction,
     disk_errors::FileFault,
-    files,
+    files, mappings,
     waits::{Limit, WaitRequest},
     written::Destination,
 };
@@ -90,6 +90,10 @@ pub(super) fn submit(tracer: &mut Tracer, call: &Call) -> Decision {
     let read = |index| ControlBlock::read(call.memory, list + 8 * index).ok();
     let blocks: Vec<_> = (0..count.min(MAX_REQUESTS)).map_while(read).collect();
     for block in &blocks {
+        if block.writes() {
+            // The kernel may write at any later moment.
+            mappings::stop_following(tracer, call.tid, block.descriptor);
+        }
         let flags = descriptors::flags(call.tid, block.descriptor);
         if flags & libc::O_DIRECT != 0 {
             let buffered = (flags & !libc::O_DIRECT).cast_unsigned();

@@ -171,13 +171,11 @@ pub(super) fn change(tracer: &mut Tracer, call: &Call) -> Decision {
     };
     let is_own = prepare(tracer, call, &change);
     let syncs = tracer.rules.durability && *is_synced;
-    let may_rewrite = change.effect == FileEffect::Data
-        && tracer
-            .storage
-            .as_ref()
-            .is_some_and(Storage::has_unwritten_pages);
+    let is_followed = |storage: &Storage| is_own || storage.has_unwritten_pages();
+    let is_write =
+        change.effect == FileEffect::Data && tracer.storage.as_ref().is_some_and(is_followed);
     let written = descriptor
-        .filter(|number| (syncs || may_rewrite) && Descriptor::of(call.tid, *number).is_on_disk())
+        .filter(|number| (syncs || is_write) && Descriptor::of(call.tid, *number).is_on_disk())
         .and_then(|number| {
             let file = tracer.with_storage(|storage| open(storage, call.tid, number))??;
             Some((file, number, Destination::of(call, number)))
@@ -279,6 +277,9 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
     if opened.is_some() {
         sync_errors::on_open(tracer, call)?;
     }
+    if !matches!(change.effect, FileEffect::Data | FileEffect::Length) {
+        tracer.with_storage(Storage::on_name_change);
+    }
     let file = opened.as_ref().unwrap_or(&change.file);
     if let Some(file) = file.within(&tracer.folder, call.tid) {
         tracer.stamp(&file);
@@ -286,6 +287,9 @@ fn record(tracer: &mut Tracer, call: &Call, change: &Change) -> nix::Result<()> 
             tracer.with_storage(|storage| {
                 if let Some(file) = file.metadata() {
                     storage.on_truncate(file.ino(), file.len());
+                    if call.name == "fallocate" {
+                        storage.on_allocate(file.ino());
+                    }
                 }
             });
         }

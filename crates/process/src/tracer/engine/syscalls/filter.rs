@@ -84,6 +84,9 @@ fn only_if(condition: Condition, then: Vec<Instruction>) -> Vec<Instruction> {
         Condition::Equals(argument, value) => {
             vec![load_low_half(argument), jump(JUMP_EQUAL, value, 0, skip)]
         }
+        Condition::Flag(argument, bit) => {
+            vec![load_low_half(argument), jump(JUMP_SET, bit, 0, skip)]
+        }
         Condition::NotStdio => vec![load_low_half(0), jump(JUMP_GREATER, 2, 0, skip)],
         Condition::Stdio(argument) => vec![load_low_half(argument), jump(JUMP_GREATER, 2, skip, 0)],
         Condition::Futex(operations) => {

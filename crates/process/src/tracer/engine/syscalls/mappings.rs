@@ -4,7 +4,7 @@ use std::{
     ffi::OsString,
     fs::{self, File},
     ops::Range,
-    os::unix::ffi::OsStringExt,
+    os::unix::{ffi::OsStringExt, fs::MetadataExt},
     path::PathBuf,
 };
 
@@ -12,13 +12,26 @@ use nix::libc;
 
 use super::{
     super::{
-        descriptors,
+        Tracer, descriptors,
         memory::page_bytes,
         storage::{Extent, Storage},
         thread::Threads,
     },
-    Call,
+    Call, Decision, EntryAction,
 };
+
+/// Handles a shared `mmap`: its file may change without a syscall from now on. A later `mprotect` can make any mapping writable.
+pub(super) fn mmap(tracer: &mut Tracer, call: &Call) -> Decision {
+    stop_following(tracer, call.tid, call.syscall.int(4));
+    Ok(EntryAction::Pass)
+}
+
+/// Makes every later sync copy the whole file that a thread has open.
+pub(super) fn stop_following(tracer: &mut Tracer, tid: i32, number: u32) {
+    if let Ok(file) = fs::metadata(descriptors::path(tid, number)) {
+        tracer.with_storage(|storage| storage.never_follow(file.ino()));
+    }
+}
 
 /// A part of a file with a shared mapping.
 #[derive(Debug)]

@@ -46,6 +46,7 @@ impl SyscallRow {
                     scope,
                     Scope::Watch
                         | Scope::Signals
+                        | Scope::Durability
                         | Scope::FileStatus
                         | Scope::RecordsReads
                         | Scope::Redirects
@@ -70,6 +71,8 @@ pub(super) enum Scope {
     WakerFirst,
     Preemption,
     FileOperations,
+    /// Programs whose durable state is tracked, but only so that the tracer learns of a mapped file.
+    Durability,
     /// Those that have found a file at their start, or have changed one.
     FileStatus,
     /// All, but only so that the tracer learns that a descriptor from 0 to 2 may have become a file.
@@ -96,6 +99,7 @@ impl Scope {
             Self::WakerFirst => !rules.woken_runs_first,
             Self::Preemption => rules.preempts_at_writes,
             Self::FileOperations => rules.file_operations,
+            Self::Durability => rules.durability,
             Self::FileStatus => rules.starts_with_files,
             Self::RecordsReads => rules.records_reads,
             Self::SlowDisk => rules.work_times.write > 0 || rules.work_times.sync > 0,
@@ -115,6 +119,8 @@ pub(super) enum Condition {
     NonNull(u8),
     /// This argument is this number.
     Equals(u8, u32),
+    /// This argument has this bit.
+    Flag(u8, u32),
     /// The first argument is a file descriptor other than stdin, stdout and stderr.
     NotStdio,
     /// This argument is one of those three.
@@ -132,6 +138,7 @@ impl Condition {
             Self::Millis(position) => syscall.int(position.into()).cast_signed() >= 0,
             Self::NonNull(position) => syscall.arguments[usize::from(position)] != 0,
             Self::Equals(position, value) => syscall.int(position.into()) == value,
+            Self::Flag(position, bit) => syscall.int(position.into()) & bit != 0,
             Self::NotStdio => syscall.int(0) > 2,
             Self::Stdio(position) => syscall.int(position.into()) <= 2,
             Self::Futex(operations) => {

@@ -11,9 +11,11 @@ use super::{
     },
     aio, clock, files,
     filter::Filter,
-    futex, io, machine, random,
+    futex, io, machine, mappings, random,
     row::{
-        Condition::{Always, Equals, Futex, Millis, NonNull, NotStdio, Stdio, TimedFutexWait},
+        Condition::{
+            Always, Equals, Flag, Futex, Millis, NonNull, NotStdio, Stdio, TimedFutexWait,
+        },
         FUTEX_WAITS, FUTEX_WAKES, Scope, Sleep, SyscallRow,
     },
     signals, socket_options, sockets, status, timers, waits,
@@ -40,6 +42,7 @@ macro_rules! rows {
 const SIGSEGV: u32 = libc::SIGSEGV.cast_unsigned();
 const SET_DUMPABLE: u32 = libc::PR_SET_DUMPABLE.cast_unsigned();
 const F_SETFL: u32 = libc::F_SETFL.cast_unsigned();
+const MAP_SHARED: u32 = libc::MAP_SHARED.cast_unsigned();
 const SO_RCVTIMEO: u32 = libc::SO_RCVTIMEO.cast_unsigned();
 const SO_SNDTIMEO: u32 = libc::SO_SNDTIMEO.cast_unsigned();
 const ITIMER_REAL: u32 = libc::ITIMER_REAL.cast_unsigned();
@@ -144,6 +147,7 @@ static TABLE: &[SyscallRow] = rows! {
     sync              162  81 files::sync,            [All: Always];
     syncfs            306 267 files::syncfs,          [All: Always];
     msync              26 227 files::msync,           [FileOperations: Always, SlowDisk: Always];
+    mmap                9 222 mappings::mmap,         [Durability: Flag(3, MAP_SHARED)];
     ftruncate          77  46 files::change,          [All: Always];
     rename             82   _ files::change,          [All: Always];
     renameat          264  38 files::change,          [All: Always];

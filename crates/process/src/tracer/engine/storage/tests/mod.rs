@@ -1,5 +1,6 @@
 //! Tests against expected states of a folder, and against a naive model.
 
+mod dirty_ranges;
 mod partial_syncs;
 
 use std::{

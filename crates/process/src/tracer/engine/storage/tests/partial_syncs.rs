@@ -8,12 +8,12 @@ use std::{
 use super::{Disk, Extent, file_map};
 
 impl Disk {
-    fn open(&self, name: &str) -> File {
+    pub(super) fn open(&self, name: &str) -> File {
         let options = OpenOptions::new().read(true).write(true).clone();
         options.open(self.path(name)).unwrap()
     }
 
-    fn truncate(&mut self, name: &str, length: u64) {
+    pub(super) fn truncate(&mut self, name: &str, length: u64) {
         let file = self.open(name);
         file.set_len(length).unwrap();
         self.storage()
