@@ -29,10 +29,6 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
 
-    /// Rerun plans that reached rare behaviour with different latencies and client timing
-    #[arg(long, conflicts_with = "no_feedback")]
-    mutate: bool,
-
     /// Neither read nor write the plan pool
     #[arg(long, conflicts_with = "corpus")]
     no_feedback: bool,
@@ -81,7 +77,6 @@ impl Arguments {
             mode: Mode::Fuzz,
             first: self.first,
             corpus: self.corpus.clone(),
-            mutate: self.mutate,
             no_feedback: self.no_feedback,
             ..self.check.job()?
         })

@@ -41,7 +41,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("save-first", &[""]), ("topology", &["line", "tree2"]), ("latency", &["1500us"]), ("latency-dist", &["uniform"]),
     ("rate", &["20"]), ("for-time", &["2s"]), ("balanced", &[""]), ("steady-for", &["61s"]), ("fault-interval", &["10ms"]),
     ("writes-per-key", &["3"]), ("big-values", &["9000"]), ("mix-contexts", &[""]), ("bursts", &[""]),
-    ("all-faults-at-once", &[""]), ("first", &[""]), ("corpus", &["pool"]), ("mutate", &[""]), ("no-feedback", &[""]),
+    ("all-faults-at-once", &[""]), ("first", &[""]), ("corpus", &["pool"]), ("no-feedback", &[""]),
 ];
 
 /// The flags that each test gives itself, or that only say how the report is written.

@@ -72,7 +72,6 @@ impl Job {
             .text("corpus", text_of(self.corpus.as_ref()))
             .switch("save-first", self.save_first)
             .switch("first", self.first)
-            .switch("mutate", self.mutate)
             .switch("no-feedback", self.no_feedback)
             .switch("require-profile", self.require_profile)
             .switch("no-kept", self.no_kept);

@@ -66,7 +66,6 @@ pub(crate) struct Job {
     pub(crate) no_kept: bool,
     pub(crate) save_first: bool,
     pub(crate) first: bool,
-    pub(crate) mutate: bool,
     pub(crate) no_feedback: bool,
     /// Whether faults need not have had an effect, as in a Rust test that names none.
     pub(crate) has_optional_faults: bool,

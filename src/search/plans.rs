@@ -72,7 +72,6 @@ impl<'a, S: Subject> Plans<'a, S> {
     ) -> Result<Engine<Self>, Failure> {
         let job = context.job;
         request.shard = job.share();
-        request.mutates = job.mutate;
         if let Some(rounds) = request.runs.iter().max() {
             job.share_of(*rounds)?;
         } else if request.shard != Shard::WHOLE {

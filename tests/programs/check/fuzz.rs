@@ -51,20 +51,6 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 }
 
 #[test]
-#[ignore = "long; quick: fuzz::kept_plans_are_mutated_only_on_request"]
-fn correct_stores_pass_changed_plans() {
-    let folder = empty_folder("fuzz-correct");
-    let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
-    let output = run_words(
-        &folder,
-        &format!("fuzz {stores} --seed 1 --runs 384 --mutate"),
-    )
-    .expect(0, &["raft: VALID", "findings 0"]);
-    let complete = output.stdout.matches(", 384 runs ").count();
-    assert_eq!(complete, 4, "{output:?}");
-}
-
-#[test]
 #[cfg(target_os = "linux")]
 fn paths_need_not_be_unicode() {
     use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
@@ -93,7 +79,7 @@ fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
     let corpus = |name: &str, options: &str| {
         run_words(
             &folder,
-            &format!("fuzz --store dotted --seed 1 --runs 400 --mutate --corpus {name} {options}"),
+            &format!("fuzz --store dotted --seed 1 --runs 400 --corpus {name} {options}"),
         )
         .expect(0, &[]);
         plans(&folder.join(name))
@@ -165,29 +151,6 @@ fn scenarios_reveal_deep_bugs_in_few_runs() {
             run_words(&folder, &search).expect(1, &[words]);
         }
     }
-}
-
-#[test]
-fn kept_plans_are_mutated_only_on_request() {
-    let runs = search::quick_or_full(300, 600);
-    let operations = |option: &str| {
-        let line = format!("fuzz --store dotted --seed 1 --runs {runs} --format json {option}");
-        let output = run_words(
-            &empty_folder(&format!("fuzz-mutation{option}")),
-            line.trim(),
-        )
-        .expect(0, &[]);
-        let report: Json = serde_json::from_str(&output.stdout).unwrap();
-        let has_mutations = report["work"].to_string().contains("mutations");
-        (
-            report["stores"][0]["operations"].as_u64().unwrap(),
-            has_mutations,
-        )
-    };
-    let (random, has_mutations) = operations("--no-feedback");
-    assert!(!has_mutations);
-    assert_eq!(operations(""), (random, false));
-    assert!(operations("--mutate").1);
 }
 
 #[test]

@@ -236,10 +236,10 @@ impl Schedule {
         self.update_planned();
     }
 
-    /// Discards the queued and the kept plans, after the bounds have changed. If the first rounds are not over, they begin again.
+    /// Discards the queued and the saved plans, after the bounds have changed. If the first rounds are not over, they begin again.
     pub(crate) fn discard_plans(&mut self) {
         self.discard(|_| true);
-        self.pool.discard_plans();
+        self.pool.saved = None;
         if self
             .round
             .is_some_and(|round| round <= self.request.end_of_first_calls())
@@ -292,9 +292,7 @@ impl Schedule {
     /// The names of the sources that have plans for the first pass, but have had no run.
     pub(crate) fn left_out(&self, subject: &impl Subject) -> Vec<&'static str> {
         let is_left_out = |at: &usize| {
-            self.first_events[*at].is_none()
-                && SOURCES[*at].first_calls != [0; 4]
-                && !self.source_tasks(subject, *at, 0, true).is_empty()
+            self.first_events[*at].is_none() && !self.source_tasks(subject, *at, 0, true).is_empty()
         };
         (0..SOURCES.len())
             .filter(is_left_out)
@@ -448,7 +446,6 @@ impl Schedule {
             capabilities,
             features: subject.features(),
             request: &self.request,
-            pool: &self.pool,
             bounds: &bounds,
             number,
             seed,

@@ -1,25 +1,10 @@
-//! The plans that have reached new behaviour. Memory is flat: behaviours have a fixed range, and the pool is bounded.
+//! The plans that have reached new behaviour. Memory is flat, since behaviours have a fixed range.
 
 use sibcheck_base::random::stable_hash;
 use sibcheck_checkers::history::Action;
-use sibcheck_simulator::{plans::Plan, runner::Behaviours, simulation::Random};
+use sibcheck_simulator::{plans::Plan, runner::Behaviours};
 
 use crate::{CheckedRun, Situations};
-
-/// The most plans that are kept in memory.
-const POOL_SIZE: usize = 512;
-
-/// The number of kept plans among which the one with the rarest behaviour is changed next.
-const CONTESTANTS: usize = 6;
-
-/// Before so many runs, the counts do not show which behaviours are rare.
-const WARM_UP_RUNS: u64 = 256;
-
-/// A plan that reached a new behaviour.
-struct PooledPlan {
-    plan: Plan,
-    behaviour: usize,
-}
 
 /// The pool of a search.
 #[derive(Default)]
@@ -32,59 +17,23 @@ pub struct PlanPool {
     pub added: Vec<Plan>,
     /// The number of distinct behaviours so far.
     pub(crate) behaviours: usize,
-    runs: u64,
-    /// The number of runs that showed each behaviour.
-    counts: Vec<u32>,
-    plans: Vec<PooledPlan>,
+    /// Whether a run has shown each behaviour.
+    is_seen: Vec<bool>,
 }
 
 impl PlanPool {
-    /// Counts a run that has passed, and keeps its plan if it showed something new.
+    /// Adds the plan of a run that has passed, if the run showed something new.
     pub(crate) fn add(&mut self, plan: Plan, behaviours: &Behaviours) {
-        self.runs += 1;
-        self.counts.resize(Behaviours::RANGE, 0);
-        let mut new = None;
+        self.is_seen.resize(Behaviours::RANGE, false);
+        let before = self.behaviours;
         for behaviour in behaviours.iter() {
-            let count = &mut self.counts[behaviour];
-            new = new.or((*count == 0).then_some(behaviour));
-            self.behaviours += usize::from(*count == 0);
-            *count = count.saturating_add(1);
+            let was_seen = std::mem::replace(&mut self.is_seen[behaviour], true);
+            self.behaviours += usize::from(!was_seen);
         }
-        let Some(behaviour) = new else {
-            return;
-        };
-        if self.plans.len() == POOL_SIZE {
-            let commonest =
-                (0..POOL_SIZE).max_by_key(|kept| self.counts[self.plans[*kept].behaviour]);
-            self.plans.swap_remove(commonest.unwrap_or(0));
+        if self.behaviours > before {
+            self.added.push(plan);
         }
-        self.added.push(plan.clone());
-        self.plans.push(PooledPlan { plan, behaviour });
     }
-
-    /// Forgets the plans that could still run, but not the behaviours that were seen.
-    pub(super) fn discard_plans(&mut self) {
-        self.saved = None;
-        self.plans.clear();
-    }
-
-    /// Chooses a plan to change, most likely one whose behaviour has stayed rare.
-    pub(super) fn parent(&self, random: &mut Random) -> Option<&Plan> {
-        if self.runs < WARM_UP_RUNS {
-            return None;
-        }
-        let contestants =
-            (0..CONTESTANTS).filter_map(|_| self.plans.get(index(random, self.plans.len())));
-        Some(
-            &contestants
-                .min_by_key(|kept| self.counts[kept.behaviour])?
-                .plan,
-        )
-    }
-}
-
-fn index(random: &mut Random, length: usize) -> usize {
-    usize::try_from(random.below(length as u64)).unwrap_or(0)
 }
 
 /// Adds what clients saw: the shapes of sibling sets, and the magnitude of each situation's count.

@@ -7,7 +7,7 @@ use sibcheck_simulator::{
     simulation::{FaultName, Purpose, Random},
 };
 
-use super::{plan_pool::PlanPool, request::ScheduleRequest};
+use super::request::ScheduleRequest;
 use crate::{ObservedFeatures, Planner, SubjectCapabilities};
 
 /// The input of one call of a source.
@@ -16,7 +16,6 @@ pub(super) struct SourceInput<'a> {
     pub(super) capabilities: SubjectCapabilities,
     pub(super) features: ObservedFeatures,
     pub(super) request: &'a ScheduleRequest,
-    pub(super) pool: &'a PlanPool,
     /// The bounds of the highest fault level.
     pub(super) bounds: &'a Shape,
     /// The number of the source's earlier calls.

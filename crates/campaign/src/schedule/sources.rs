@@ -5,7 +5,7 @@
 use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
-        Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages, mutate,
+        Plan, Time, condense, delay_minority, delay_retries, directed, hold_messages,
         race_for_new_keys, replace_disk, schedule_leaders, stall_commits, takeover_reads,
         values_across_restart,
     },
@@ -210,13 +210,6 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         applies: |input| !input.request.follows_virtual_dialect,
         plans: idle_period,
     },
-    PlanSource {
-        name: "mutations", kind: Reshaped, first_calls: [0, 0, 0, 0], weight: 33,
-        effect: "A plan of the pool runs again with other latencies and client timing.",
-        needs: "`fuzz --mutate`",
-        applies: |input| input.request.mutates,
-        plans: mutation,
-    },
 ];
 
 fn short_scenarios(input: &SourceInput<'_>) -> Vec<Plan> {
@@ -325,14 +318,6 @@ fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
         return Vec::new();
     }
     input.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
-}
-
-fn mutation(input: &SourceInput<'_>) -> Vec<Plan> {
-    let Some(mut plan) = input.pool.parent(&mut input.random()).cloned() else {
-        return Vec::new();
-    };
-    mutate(&mut plan, input.seed);
-    vec![plan]
 }
 
 #[cfg(test)]

@@ -28,7 +28,6 @@ mod log_patterns;
 mod machine;
 mod many_siblings;
 mod migrate;
-mod mutation;
 mod neighbours;
 mod reshape;
 pub mod restarts;
@@ -65,7 +64,6 @@ pub use leader_schedule::schedule_leaders;
 pub use localhost_ports::{InvalidPorts, LocalhostPorts};
 pub use log_patterns::{LogPattern, LogRule};
 pub use machine::{Date, Machine, Variables};
-pub use mutation::mutate;
 pub use neighbours::neighbours;
 pub use reshape::{
     condense, delay_retries, hold_messages, race_for_new_keys, replace_disk, stall_commits,
