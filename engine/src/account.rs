@@ -17,6 +17,9 @@ pub struct Work {
     pub runs: u64,
     /// Its share of the command's time, in seconds.
     pub elapsed_s: f64,
+    /// Its runs that have failed. Only small runs, random runs and the sources of plans count them.
+    #[serde(default)]
+    pub failures: u64,
 }
 
 /// The work of a command. Clones share one list.
@@ -29,18 +32,28 @@ impl Account {
 
     /// Enters runs and their time under a name.
     pub fn add(&self, name: &str, runs: u64, elapsed: Duration) {
-        let mut all = lock(&self.0);
-        let elapsed_s = elapsed.as_secs_f64();
-        if let Some(work) = all.iter_mut().find(|work| work.name == name) {
+        self.change(name, |work| {
             work.runs = work.runs.saturating_add(runs);
-            work.elapsed_s += elapsed_s;
-        } else {
-            all.push(Work {
+            work.elapsed_s += elapsed.as_secs_f64();
+        });
+    }
+
+    /// Enters failed runs under a name.
+    pub fn add_failures(&self, name: &str, failures: u64) {
+        self.change(name, |work| work.failures += failures);
+    }
+
+    fn change(&self, name: &str, change: impl FnOnce(&mut Work)) {
+        let mut all = lock(&self.0);
+        let position = all.iter().position(|work| work.name == name);
+        let work = match position {
+            Some(at) => &mut all[at],
+            None => all.push_mut(Work {
                 name: name.to_owned(),
-                runs,
-                elapsed_s,
-            });
-        }
+                ..Work::default()
+            }),
+        };
+        change(work);
     }
 
     /// Enters what is missing of a total time.

@@ -6,7 +6,8 @@ use std::{
     time::Duration,
 };
 
-use clap::Args;
+use clap::{Args, builder::PossibleValuesParser};
+use sibcheck_campaign::schedule::source_names;
 use sibcheck_campaign::{Limits, Shard};
 use sibcheck_simulator::durations;
 
@@ -70,6 +71,10 @@ pub(super) struct Budget {
     /// If the check passes, save the plan, history and timeline of its first run
     #[arg(long)]
     pub(super) save_first: bool,
+
+    /// Make no runs from this source of plans, to measure what it adds
+    #[arg(long, hide = true, value_name = "NAME", value_parser = PossibleValuesParser::new(source_names()))]
+    pub(super) skip_source: Vec<String>,
 }
 
 /// A random seed, short enough to be typed.

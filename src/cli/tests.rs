@@ -42,6 +42,7 @@ const FLAGS: &[(&str, &[&str])] = &[
     ("rate", &["20"]), ("for-time", &["2s"]), ("balanced", &[""]), ("steady-for", &["61s"]), ("fault-interval", &["10ms"]),
     ("writes-per-key", &["3"]), ("big-values", &["9000"]), ("mix-contexts", &[""]), ("bursts", &[""]),
     ("all-faults-at-once", &[""]), ("first", &[""]), ("corpus", &["pool"]), ("no-feedback", &[""]),
+    ("skip-source", &["crash sites"]),
 ];
 
 /// The flags that each test gives itself, or that only say how the report is written.

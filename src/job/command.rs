@@ -75,6 +75,8 @@ impl Job {
             .switch("no-feedback", self.no_feedback)
             .switch("require-profile", self.require_profile)
             .switch("no-kept", self.no_kept);
+        let skip = |flags: Flags, name| flags.text("skip-source", Some(name));
+        let rest = self.skipped_sources.iter().fold(rest, skip);
         [first.to_string(), rest.to_string()]
     }
 }

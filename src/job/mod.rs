@@ -67,6 +67,8 @@ pub(crate) struct Job {
     pub(crate) save_first: bool,
     pub(crate) first: bool,
     pub(crate) no_feedback: bool,
+    /// The flag `--skip-source`.
+    pub(crate) skipped_sources: Vec<String>,
     /// Whether faults need not have had an effect, as in a Rust test that names none.
     pub(crate) has_optional_faults: bool,
 }

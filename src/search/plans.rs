@@ -72,6 +72,7 @@ impl<'a, S: Subject> Plans<'a, S> {
     ) -> Result<Engine<Self>, Failure> {
         let job = context.job;
         request.shard = job.share();
+        request.skipped_sources.clone_from(&job.skipped_sources);
         if let Some(rounds) = request.runs.iter().max() {
             job.share_of(*rounds)?;
         } else if request.shard != Shard::WHOLE {

@@ -117,6 +117,7 @@ impl Arguments {
             require_profile: self.selection.require_profile,
             no_kept: budget.no_kept,
             save_first: budget.save_first,
+            skipped_sources: budget.skip_source.clone(),
             ..Job::default()
         })
     }

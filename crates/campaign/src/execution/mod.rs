@@ -421,6 +421,9 @@ impl Campaign {
         plan: Plan,
         observed: ObservedRun,
     ) -> FirstFailure {
+        self.rule
+            .account
+            .add_failures(self.name_of(task.supplier), 1);
         let command = subject.command_of_run(task.seed, &task.bounds);
         let failure = FirstFailure {
             seed: task.seed,

@@ -19,6 +19,7 @@ pub(crate) mod sources;
 pub use plan_pool::PlanPool;
 pub use request::ScheduleRequest;
 pub use sizes::{SMALL_RUN, Sizes};
+pub use sources::source_names;
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -421,6 +422,11 @@ impl Schedule {
         let can_be_directed = capabilities.is_program
             && !(capabilities.has_long_runs() && self.state.shape.time == Time::Real);
         if capabilities.is_steady
+            || self
+                .request
+                .skipped_sources
+                .iter()
+                .any(|name| name == source.name)
             || !is_reshaped && source.kind != SourceKind::Short && !can_be_directed
             || self.request.policy.is_small && source.kind != SourceKind::Race
         {

@@ -31,6 +31,8 @@ pub struct ScheduleRequest {
     pub internal_faults: Vec<FaultName>,
     /// The faults that the subject is only guessed to survive.
     pub guessed_faults: Vec<FaultName>,
+    /// The names of the sources that are not called, for a measurement of what they add.
+    pub skipped_sources: Vec<String>,
     /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods and the early races.
     pub follows_virtual_dialect: bool,
     /// As [`Subject::has_long_runs`](crate::Subject::has_long_runs).

@@ -212,6 +212,11 @@ pub(crate) const SOURCES: &[PlanSource] = &[
     },
 ];
 
+/// The names of all sources.
+pub fn source_names() -> impl Iterator<Item = &'static str> {
+    SOURCES.iter().map(|source| source.name)
+}
+
 fn short_scenarios(input: &SourceInput<'_>) -> Vec<Plan> {
     let Some(all) = ShortScenarios::of(input.bounds, input.capabilities.max_down) else {
         return Vec::new();
