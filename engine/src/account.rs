@@ -13,7 +13,7 @@ use sibcheck_base::registry::lock;
 pub struct Work {
     /// The name of the source, or `probes`, `kept cases`, `scripts`, `shrinking` or `other`.
     pub name: String,
-    /// Its finished runs. A probe's cluster counts as one, and so does a kept case.
+    /// Its finished runs. A probe's cluster counts as one, and so do a kept case and a chain of runs on one cluster.
     pub runs: u64,
     /// Its share of the command's time, in seconds.
     pub elapsed_s: f64,

@@ -15,7 +15,6 @@ pub(super) const FIRST_ROUNDS: u64 = 4;
 
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ScheduleRequest {
     /// That of the command, or of its small runs.
     pub policy: SearchPolicy,

@@ -113,7 +113,7 @@ fn overlapping_and_failing_syncs_keep_the_content_of_the_latest_that_has_ended()
                 4 | 5 => pending.push((disk.begin_sync("log", None), disk.files())),
                 _ if pending.is_empty() => {}
                 6 => {
-                    let at = random.below(pending.len() as u64).try_into().unwrap();
+                    let at: usize = random.below(pending.len() as u64).try_into().unwrap();
                     let (sync, content) = pending.drain(..=at).next_back().unwrap();
                     disk.storage().end_sync(sync);
                     durable = content;
