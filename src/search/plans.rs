@@ -7,8 +7,8 @@ use sibcheck_base::{
     outside::{self, Outside},
 };
 use sibcheck_campaign::{
-    Assumptions, Breach, Campaign, CampaignState, FailureOrigin, FirstFailure, Purpose, Subject,
-    kept,
+    Assumptions, Breach, Campaign, CampaignState, FailureOrigin, FirstFailure, Purpose, RunError,
+    Subject, kept,
     schedule::{ScheduleRequest, Sizes},
 };
 use sibcheck_engine::{
@@ -229,8 +229,14 @@ impl<'a, S: Subject> Plans<'a, S> {
         if plan.time != shape.time || plan.nodes != shape.nodes || plan.program != shape.program {
             return None;
         }
-        let observed = subject.run(&plan, Purpose::Search).ok()?;
-        observed.breakdown()?.node_failure()?;
+        let observed = match subject.run(&plan, Purpose::Search) {
+            Ok(observed) if observed.is_violation() || observed.breakdown().is_some() => observed,
+            Ok(_) | Err(RunError::Interrupted) => return None,
+            Err(error) => {
+                self.campaign.error = Some(error);
+                return None;
+            }
+        };
         let first = FirstFailure {
             seed: self.campaign.state().seed,
             plan,
