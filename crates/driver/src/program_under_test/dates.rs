@@ -1,6 +1,7 @@
 //! Decides whether a failure is due to the date at which runs begin, which lies before many programs were written.
 
-use sibcheck_campaign::{Purpose, Subject as _};
+use sibcheck_campaign::{CheckedRun, Purpose, Subject as _};
+use sibcheck_checkers::history::Status;
 use sibcheck_simulator::plans::{Date, Plan, Time};
 
 use super::{ProgramFacts, ProgramUnderTest};
@@ -19,7 +20,8 @@ impl ProgramUnderTest {
                 ..self.known()
             };
             let attempt = self.attempt(plan, Purpose::Shrink, self.next_run(), &known);
-            attempt.ok().map(|(observed, _)| observed.is_finding())
+            let (observed, _) = attempt.ok()?;
+            (observed.is_finding() || has_served(&observed.run)).then(|| observed.is_finding())
         };
         plan.time == Time::Virtual
             && self.setup.machine().date == Date::default()
@@ -30,4 +32,13 @@ impl ProgramUnderTest {
                 .take(PAST_DAYS)
                 .all(|date| fails_on(date) == Some(true))
     }
+}
+
+/// Whether a run has gone to its end with a successful request. Any other run shows nothing about its date.
+fn has_served(run: &CheckedRun) -> bool {
+    run.record.cut_short.is_none()
+        && !run.record.machine_was_busy
+        && run
+            .operations()
+            .any(|operation| operation.status == Status::Ok)
 }
