@@ -2,19 +2,18 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_base::{
-    secrets,
-    temporary::Temporary,
-    time::{Nanos, nanos},
-};
+use sibcheck_base::{secrets, temporary::Temporary};
 use sibcheck_campaign::WantedFaults;
 use sibcheck_driver::{driver::Program, program_under_test::ProgramUnderTest};
-use sibcheck_simulator::plans::{LogPattern, LogRule};
+use sibcheck_simulator::{
+    durations,
+    plans::{LogPattern, LogRule},
+};
 
 use super::{Check, Dialect, Outcome, Problem, ProblemKind, Tally, plans::TestObserver};
 use crate::{
     job::Selector,
-    settings::{ClaimOrLevel, Options, Profile},
+    settings::{ClaimOrLevel, Options, Profile, values},
     subjects::{
         AnySubject,
         program::{SelectedProgram, confinement},
@@ -88,6 +87,9 @@ impl Check {
     fn options(&self) -> Result<Options, Problem> {
         let leave_out = self.leave_out.as_deref().map(str::parse).transpose();
         let date = self.date.as_deref().map(str::parse).transpose();
+        let wait = self
+            .converges_within
+            .map(|time| values::wait(&durations::format(time)));
         let mut options = Options {
             date: date.map_err(|why| Problem::unknown(format_args!("date: {why}")))?,
             nodes: self.nodes,
@@ -100,7 +102,9 @@ impl Check {
                 .map(ClaimOrLevel::Level)
                 .or(self.claim.map(ClaimOrLevel::Claim)),
             recovers: self.recovers,
-            converges_within: self.converges_within.map(|time| Nanos(nanos(time))),
+            converges_within: wait
+                .transpose()
+                .map_err(|why| Problem::unknown(format_args!("converges_within: {why}")))?,
             writable: Some(self.writable.clone()),
             log_never: self.patterns_of(LogRule::Never)?,
             log_agree: self.patterns_of(LogRule::Agree)?,

@@ -38,6 +38,11 @@ fn a_rust_test_infers_replication_and_values() {
         run(&again, class).unwrap_err();
         run(&declined, class).unwrap();
     }
+    let too_short = check.clone().converges_within(std::time::Duration::ZERO);
+    let problem = run(&too_short, "First").unwrap_err().to_string();
+    assert!(problem.contains("converges_within: "), "{problem}");
+    let problem = run(&check.clone().date("soon"), "First").unwrap_err();
+    assert!(problem.to_string().contains("date: "), "{problem}");
     let problem = run(&check.leave_out("fire"), "First").unwrap_err();
     assert!(problem.to_string().contains("leave_out: "), "{problem}");
 }
