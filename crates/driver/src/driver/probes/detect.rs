@@ -72,6 +72,8 @@ struct ProbeResults {
     /// The reactions to the probes of other dialects.
     refused: Refusals,
     unconfirmed: Vec<UnconfirmedDialect>,
+    /// A request that the nodes have refused with a code.
+    refused_request: Option<Map<String, Json>>,
 }
 
 /// A detection that has begun.
@@ -423,6 +425,7 @@ impl Prober {
         } else {
             None
         };
+        let has_logged = log.as_ref().is_some_and(|log| !log.is_empty());
         let is_confirmed = matches!(
             outcome,
             Ok(DialectSupport::Supported | DialectSupport::Unavailable)
@@ -454,16 +457,25 @@ impl Prober {
         let is_ignored = is_silent
             && (!self.simulated
                 || !was_greeted
-                    && one.has_common_reaction(&results.unconfirmed)
-                    && results
-                        .confirmed
-                        .last()
-                        .is_some_and(|known| self.confirms(known)));
+                    && (!has_logged || one.has_common_reaction(&results.unconfirmed))
+                    && self.still_responds(results));
+        if is_refused && results.refused_request.is_none() {
+            results.refused_request = probe.first().cloned();
+        }
         if !is_refused && !is_ignored {
             self.end();
         }
         results.unconfirmed.extend((!is_unsupported).then_some(one));
         Ok(())
+    }
+
+    /// Whether the cluster still serves a confirmed dialect, or else responds to a request that it has refused before.
+    fn still_responds(&mut self, results: &ProbeResults) -> bool {
+        if let Some(known) = results.confirmed.last() {
+            return self.confirms(known);
+        }
+        let refused = results.refused_request.as_ref();
+        refused.is_some_and(|body| self.responds_to(body))
     }
 
     /// Whether some node accepts a write in this dialect, and returns a value for a read.

@@ -40,7 +40,7 @@ use sibcheck_campaign::Blame;
 use sibcheck_process::{CpuPin, Process};
 use sibcheck_simulator::{plans::Setup, workloads::Dialect};
 
-use super::{FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program};
+use super::{FailureKind, NodeFailure, NodeNames, ProbeDeaths, Program, routing::Body};
 use cluster::ProbeCluster;
 use detect::Detection;
 use error::ProbeError;
@@ -181,6 +181,12 @@ impl Prober {
         self.end();
         self.remove_files();
         result.ok()
+    }
+
+    /// Whether the first node of the current cluster responds to a request in any way.
+    fn responds_to(&mut self, body: &Body) -> bool {
+        let response = self.with_cluster(|cluster| cluster.request(0, body));
+        matches!(response, Ok(Some(_)))
     }
 
     /// Stops the cluster, so that the next probe gets a new one.

@@ -47,6 +47,7 @@ impl Prober {
                     supported.push(task);
                 }
                 Ok(Some(false)) => {}
+                Ok(None) if self.responds_to(&object(json!({"type": "read", "key": 0}))) => {}
                 // The request may have crashed the node or one of its threads. The next probe gets a new cluster.
                 Ok(None) | Err(_) => self.end(),
             }
