@@ -388,10 +388,6 @@ impl Probes {
             .replaces_disks
             .then(|| own.is_some_and(|own| own.replace_disks == Some(true)))
             .or(options.replace_disks);
-        if policy.is_small {
-            // Only a certain finding ends the small runs with a result.
-            options.recovers.get_or_insert(false);
-        }
         let mut facts = Facts {
             experiments: self.storage.clone(),
             options,
