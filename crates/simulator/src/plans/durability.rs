@@ -43,10 +43,7 @@ impl Plan {
         let has_keys = self.program.as_ref()?.has_keys();
         let position =
             Some(narrow(self.keys.len() as u64)).filter(|at| has_keys && *at < MAX_PLAN_KEYS)?;
-        // An unusual key may look like a plain one.
-        let mut plain = (self.keys.len()..).map(|at| self.plain_key(at));
-        let key = plain.find(|key| !self.keys.contains(key))?;
-        self.keys.push(key);
+        self.keys.push(self.free_key());
         Some(position)
     }
 }

@@ -51,6 +51,8 @@ enum Requests {
     Any(&'static [usize]),
     /// These show what the leader has committed, in most stores without adding to its log.
     Reads(&'static [usize]),
+    /// Each writes a key of its own, so that no later write hides its loss.
+    ColdWrites(&'static [usize]),
 }
 
 /// A phase of a plan: the leader, how it begins, who takes part, the requests, and the length in failovers. With
@@ -66,6 +68,9 @@ struct Pattern {
     /// In how many plans, in percent, all nodes are cut off before a forced election. Nodes that count ticks, or that ignore
     /// candidates while they have a leader, need that to notice that it is gone.
     isolation_percent: u64,
+    /// The phases of every other repetition, if these are to be as quick as elections allow. Many nodes give a request up after
+    /// a few failovers, and only an acknowledged write can be seen to be lost.
+    hurried: Option<&'static [LeaderPhase]>,
 }
 
 /// The situations that the safety argument of a consensus protocol has to cover.
@@ -73,7 +78,7 @@ const PATTERNS: [Pattern; 5] = {
     use Election::{Forced, Free, SplitVote};
     use Leader::{Other, Recurring};
     use Reach::{All, Majority, Minority};
-    use Requests::{Any, Reads};
+    use Requests::{Any, ColdWrites, Reads};
     [
         // A leader returns after its long uncommitted log was replaced by a short one.
         Pattern {
@@ -83,6 +88,7 @@ const PATTERNS: [Pattern; 5] = {
             ],
             hold: Some((20, FAULTY_PPM)),
             isolation_percent: 25,
+            hurried: None,
         },
         // Entries of an earlier term reach a majority, and are replaced all the same (figure 8 of the Raft paper).
         Pattern {
@@ -94,6 +100,12 @@ const PATTERNS: [Pattern; 5] = {
             ],
             hold: None,
             isolation_percent: 100,
+            hurried: Some(&[
+                LeaderPhase(Recurring, Forced, Minority, ColdWrites(&[6, 10]), 1),
+                LeaderPhase(Other, Forced, Minority, Any(&[0, 0, 1]), 0),
+                LeaderPhase(Recurring, Forced, Majority, Any(&[0]), 0),
+                LeaderPhase(Other, Forced, All, Reads(&[3]), 1),
+            ]),
         },
         // A leader is re-elected after a long term, replaced while it is paused, and then gets requests.
         Pattern {
@@ -108,6 +120,7 @@ const PATTERNS: [Pattern; 5] = {
             ],
             hold: Some((10, FAULTY_PPM / 5)),
             isolation_percent: 100,
+            hurried: None,
         },
         // Two candidates compete for the same votes.
         Pattern {
@@ -117,6 +130,7 @@ const PATTERNS: [Pattern; 5] = {
             ],
             hold: Some((2, FAULTY_PPM)),
             isolation_percent: 0,
+            hurried: None,
         },
         // Figure 8 for a leader that appends nothing when it is elected. It gets no requests while it reaches a majority,
         // since even a read may become an entry. Acknowledgements of the old entries arrive after its first new one, and
@@ -134,12 +148,16 @@ const PATTERNS: [Pattern; 5] = {
             ],
             hold: Some((20, FAULTY_PPM)),
             isolation_percent: 25,
+            hurried: None,
         },
     ]
 };
 
 /// No pattern is repeated after this many phases.
 const MAX_PHASES: usize = 24;
+
+/// Voters restart in one of so many split votes, since a start costs as much as many phases.
+const RESTART_PERIOD: usize = 3;
 
 /// How long a new leader reaches all nodes, in message delays: not at all, until a pre-vote is over, or until its first
 /// entries have spread.
@@ -151,6 +169,9 @@ const FAULTY_PPM: u32 = 300_000;
 /// The shortest phase, in which nodes only read the messages that have waited for them.
 const INSTANT: Nanos = Nanos(2);
 
+/// For a program, that phase is this part of a message's delay instead. Its nodes read one after the other, and each takes time.
+const INSTANTS_PER_LATENCY: u64 = 32;
+
 /// The faults and clients of a plan, up to some time.
 struct LeaderScript {
     nodes: u32,
@@ -158,8 +179,12 @@ struct LeaderScript {
     recovery: Nanos,
     /// The longest delay of a message that is not held.
     latency: Nanos,
+    /// The length of the shortest phase.
+    instant: Nanos,
     now: Nanos,
     faults: Vec<Fault>,
+    /// The number of keys in use.
+    keys: u32,
     /// The steps that are yet to be scheduled.
     steps: Vec<PlanStep>,
     clients: Vec<Vec<PlanStep>>,
@@ -180,7 +205,10 @@ impl LeaderScript {
     fn pass(&mut self, length: Nanos, paused: &[u32], is_cut: impl Fn(u32, u32) -> bool) {
         for &node in paused {
             // A node reads what has waited for it as soon as it resumes, so the next faults must have begun by then.
-            self.add(FaultKind::Pause { node }, length + Nanos(INSTANT.0 / 2));
+            self.add(
+                FaultKind::Pause { node },
+                length + Nanos(self.instant.0 / 2),
+            );
         }
         let nodes = self.nodes;
         let links = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
@@ -197,11 +225,18 @@ impl LeaderScript {
     /// Sends requests to a node once an election is over, at random times within `span`. Each has a client of its own,
     /// since a client that waits for a response would be late for its next request.
     fn request(&mut self, requests: Requests, node: u32, span: Nanos) {
-        let (Requests::Any(counts) | Requests::Reads(counts)) = requests;
+        let (Requests::Any(counts) | Requests::Reads(counts) | Requests::ColdWrites(counts)) =
+            requests;
         let count = self.pick(counts).unwrap_or(0);
         for mut step in self.steps.split_off(self.steps.len().saturating_sub(count)) {
-            if matches!(requests, Requests::Reads(_)) {
-                step.act = registers::Act::Read.into();
+            match (requests, step.act.values().first()) {
+                (Requests::Reads(_), _) => step.act = registers::Act::Read.into(),
+                (Requests::ColdWrites(_), Some(&value)) => {
+                    step.act = registers::Act::Write { value }.into();
+                    step.key = self.keys;
+                    self.keys += 1;
+                }
+                (Requests::Any(_) | Requests::ColdWrites(_), _) => {}
             }
             let delay = Nanos(self.choices.below(Purpose::Operations, span.0.max(1)));
             self.clients.push(vec![PlanStep {
@@ -216,15 +251,16 @@ impl LeaderScript {
         self.choices.pick(Purpose::Faults, items).copied()
     }
 
-    /// Lets the first node win an election by the votes of the next ones. It then reaches all nodes for the time `grace`.
-    fn force_election(&mut self, order: &[u32], reach: Reach, grace: Nanos) {
-        self.pass(self.recovery.times(2), &order[1..], |_, to| to == order[0]);
+    /// Lets the first node win an election by the votes of the next ones. It has the time `to_stand` to become a candidate, and
+    /// then reaches all nodes for the time `grace`.
+    fn force_election(&mut self, order: &[u32], reach: Reach, to_stand: Nanos, grace: Nanos) {
+        self.pass(to_stand, &order[1..], |_, to| to == order[0]);
         // These may refuse their votes and start an election, unless they hear from the new leader first.
         let rest = &order[order.len() / 2 + 1..];
         if matches!(reach, Reach::All) {
             self.pass(grace + self.latency.times(4), rest, |_, _| false);
         } else {
-            self.pass(grace + INSTANT, &[], |from, _| rest.contains(&from));
+            self.pass(grace + self.instant, &[], |from, _| rest.contains(&from));
         }
     }
 
@@ -237,9 +273,12 @@ impl LeaderScript {
             return self.pass(self.latency.times(2), voters, between);
         }
         self.pass(self.latency.times(2), &order[1..], between);
-        self.pass(INSTANT, &order[1..2], between);
+        // A heartbeat of a voter would keep the other node from standing.
+        self.pass(self.instant, &order[1..2], |from, to| {
+            between(from, to) || to == order[1]
+        });
         for &node in &voters[..(order.len() - 1) / 2] {
-            self.add(FaultKind::Crash { node }, INSTANT);
+            self.add(FaultKind::Crash { node }, self.instant);
         }
         // Entries of the winner would make the voters refuse the other candidate.
         let is_cut = |from, to| from == order[0] || between(from, to);
@@ -271,12 +310,18 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
     };
     // Requests get new times, so keys that replace each other would seldom be read after they were written.
     rotation::fold_keys(plan, shape.keys.max(1));
+    let latency = Nanos(recovery.0 / 50);
     let mut script = LeaderScript {
         nodes: plan.nodes,
         recovery,
-        latency: Nanos(recovery.0 / 50),
+        latency,
+        instant: match plan.program {
+            Some(_) => Nanos(latency.0 / INSTANTS_PER_LATENCY),
+            None => INSTANT,
+        },
         now: recovery.times(RECOVERIES_TO_START),
         faults: Vec::new(),
+        keys: narrow(plan.keys.len() as u64),
         steps: std::mem::take(&mut plan.clients).concat(),
         clients: Vec::new(),
         choices: SeededChoices::new(random.below(u64::MAX)),
@@ -288,17 +333,19 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
     let isolates = script
         .choices
         .percent(Purpose::Faults, pattern.isolation_percent);
-    // A plan has at most one further kind of fault. Only split votes need the others.
+    // A plan has at most one further kind of network fault. Only split votes need duplicates.
     let has_split_vote = pattern
         .phases
         .iter()
         .any(|phase| phase.1 == Election::SplitVote);
-    let mut extras = vec![FaultName::Reorder, FaultName::Crash, FaultName::Duplicate];
+    let mut extras = vec![FaultName::Reorder, FaultName::Duplicate];
     extras.retain(|fault| allows(*fault) && (has_split_vote || *fault == FaultName::Reorder));
     // It is drawn for every pattern, but used only with one that holds messages.
     let extra = pattern.hold.and(script.pick(&extras));
 
     plan.timeout_ns = recovery.times(10);
+    // A slow disk would send the messages of a phase only in the next one.
+    plan.network.seed = plan.seed_for_instant_work().unwrap_or(plan.network.seed);
     plan.network.links.clear();
     plan.network.node_latency = Latency::Uniform {
         min_ns: Nanos::ZERO,
@@ -310,13 +357,18 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
     }
     let recurring = shuffled(plan.nodes, &mut script.choices)[0];
     let minority = (plan.nodes as usize - 1) / 2;
-    for _ in 0..MAX_PHASES.div_ceil(pattern.phases.len()) {
+    for repetition in 0..MAX_PHASES.div_ceil(pattern.phases.len()) {
         if script.steps.is_empty() {
             break;
         }
         let mut from_recurring = shuffled(plan.nodes, &mut script.choices);
         from_recurring.sort_by_key(|node| *node != recurring);
-        for &LeaderPhase(leader, election, reach, requests, length) in pattern.phases {
+        let hurried = pattern.hurried.filter(|_| repetition % 2 == 1);
+        let (phases, isolates, grace, to_stand) = match hurried {
+            Some(phases) => (phases, false, 0, recovery),
+            None => (pattern.phases, isolates, grace, recovery.times(2)),
+        };
+        for &LeaderPhase(leader, election, reach, requests, length) in phases {
             let mut order = from_recurring.clone();
             if leader == Leader::Other {
                 order.reverse();
@@ -327,9 +379,12 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
             match election {
                 Election::Free => {}
                 Election::Forced => {
-                    script.force_election(&order, reach, script.latency.times(grace));
+                    script.force_election(&order, reach, to_stand, script.latency.times(grace));
                 }
-                Election::SplitVote => script.split_vote(&order, extra == Some(FaultName::Crash)),
+                Election::SplitVote => {
+                    let restarts = allows(FaultName::Crash) && repetition % RESTART_PERIOD == 0;
+                    script.split_vote(&order, restarts);
+                }
             }
             let length = match length {
                 0 => script
@@ -362,6 +417,9 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
                 paused.contains(&to) || leaders.contains(&from) && leaders.contains(&to)
             });
         }
+    }
+    while plan.keys.len() < script.keys as usize {
+        plan.keys.push(plan.free_key());
     }
     (plan.faults, plan.clients) = (script.faults, script.clients);
 }

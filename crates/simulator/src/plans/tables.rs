@@ -20,6 +20,13 @@ impl Plan {
         own.unwrap_or_else(|| with_workload!(self.workload(), W => W::plain_key(position)))
     }
 
+    /// The first plain key after those of the table that is not in it. An unusual key may look like a plain one. O(keys).
+    pub(super) fn free_key(&self) -> Key {
+        let mut plain = (self.keys.len()..).map(|at| self.plain_key(at));
+        let free = plain.find(|key| !self.keys.contains(key));
+        free.unwrap_or_else(|| self.plain_key(0))
+    }
+
     /// The plain value at a position.
     pub(crate) fn plain_value(&self, position: usize) -> Json {
         let of_program = self.program.is_some();
