@@ -75,13 +75,8 @@ impl StopRule {
         *lock(&self.default_end) = left.map(|left| self.started.elapsed() + left);
     }
 
-    /// The time that is left if the targets are covered by then, to show to the user.
-    pub fn expected_time_left(&self, targets: &[Progress]) -> Option<Duration> {
-        self.time_left().or_else(|| default_time_left(targets))
-    }
-
-    /// What is left of the time, if there is one.
-    fn time_left(&self) -> Option<Duration> {
+    /// What is left of the time, if there is one. A default time begins to count once all targets are covered.
+    pub fn time_left(&self) -> Option<Duration> {
         let end = self.duration.or(*lock(&self.default_end))?;
         Some(end.saturating_sub(self.started.elapsed()))
     }

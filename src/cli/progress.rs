@@ -185,7 +185,9 @@ impl RunCounter {
         });
         let (before, since) = *self.first.get_or_insert_with(|| (done, Stopwatch::start()));
         let clamp = |runs: u64| u32::try_from(runs).unwrap_or(u32::MAX);
+        // The number of directed runs is not known in advance.
         if let Some(total) = self.total
+            && others == 0
             && let Some(each) = since
                 .elapsed()
                 .checked_div(clamp(done.saturating_sub(before)))

@@ -174,7 +174,7 @@ fn run(
                 .collect();
             rule.observe(&all);
             observer.on_progress(&all, false);
-            if let Some(left) = rule.expected_time_left(&all) {
+            if let Some(left) = rule.time_left() {
                 observer.expect_end(left);
             }
             // Targets are finished once the rule has found that their default time is over.
