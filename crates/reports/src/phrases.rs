@@ -86,13 +86,7 @@ pub(super) fn how_far_shrunk(proof: &Proof) -> String {
 /// A sentence on the latencies between the nodes of a proof, if they are long enough to make timers fire.
 pub(super) fn slow_links(proof: &Proof) -> Option<String> {
     const SLOW: Duration = Duration::from_secs(1);
-    let network = &proof.shrunk.plan.network;
-    let latencies = network
-        .links
-        .iter()
-        .map(|link| link.latency)
-        .chain([network.node_latency]);
-    let longest = Duration::from_nanos(latencies.map(|latency| latency.longest().0).max()?);
+    let longest = Duration::from(proof.shrunk.plan.longest_node_latency());
     (longest >= SLOW && proof.run.record.traffic.between > 0)
         .then(|| format!("messages between nodes had latencies of up to {longest:.1?} in this run"))
 }

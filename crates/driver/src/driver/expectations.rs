@@ -1,6 +1,6 @@
 //! What can be expected of responses, given the plan of a run.
 
-use sibcheck_simulator::plans::Plan;
+use sibcheck_simulator::{plans::Plan, simulation::Latency};
 
 /// The number of unanswered requests after which a program that has never responded counts as unresponsive. If nodes
 /// need consensus to respond, concurrent clients can block them.
@@ -36,6 +36,8 @@ impl Expectations {
     /// The expectations for a plan. `needs_consensus` says whether nodes agree with each other before they respond.
     pub(super) fn of(plan: &Plan, needs_consensus: bool) -> Self {
         let is_number = |key: &str| key.parse::<u64>().is_ok();
+        let is_timely =
+            |latency: Latency, timeout| latency.longest().times(HOPS_PER_RESPONSE) < timeout;
         Self {
             needs_consensus,
             max_unanswered: plan
@@ -43,7 +45,11 @@ impl Expectations {
                 .is_empty()
                 .then(|| max_unanswered(needs_consensus)),
             timely_responses: plan.faults.is_empty()
-                && plan.network.node_latency.longest().times(HOPS_PER_RESPONSE) < plan.timeout_ns,
+                && is_timely(plan.network.node_latency, plan.timeout_ns)
+                && plan
+                    .parts
+                    .iter()
+                    .all(|part| is_timely(part.node_latency, part.timeout_ns)),
             fails_before_convergence: plan
                 .violated
                 .is_some_and(|name| !name.0.needs_convergence()),

@@ -25,6 +25,7 @@ impl Plan {
             anti_entropy_ns: ANTI_ENTROPY,
             settle_ns: Nanos::ZERO,
             scenario_ns: None,
+            parts: Vec::new(),
             clients: Vec::new(),
             faults: Vec::new(),
             expect: None,

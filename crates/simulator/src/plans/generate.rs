@@ -254,6 +254,7 @@ fn generate_of<W: Workload>(
         anti_entropy_ns: ANTI_ENTROPY,
         settle_ns: Nanos::ZERO,
         scenario_ns: None,
+        parts: Vec::new(),
         network,
         topology: shape.conditions.topology,
         clients,

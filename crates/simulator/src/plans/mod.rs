@@ -9,6 +9,7 @@
 
 mod aimed_errors;
 mod blank;
+mod chain;
 mod clients;
 pub mod directed;
 mod durability;
@@ -53,6 +54,7 @@ mod vocabulary;
 pub use crate::choices::ByteChoices;
 pub use crate::choices::{Choices, SeededChoices};
 pub use crate::workloads::Act;
+pub use chain::Part;
 pub(crate) use equal_values::are_distinguished;
 pub use error::PlanError;
 pub use flags::Flags;
@@ -144,6 +146,9 @@ pub struct Plan {
     /// is in flight, so each step begins when those before it have ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scenario_ns: Option<Nanos>,
+    /// The later parts of a [chain](Plan::chain).
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<Part>,
     /// What each client does, one operation after the other.
     pub clients: Vec<Vec<PlanStep>>,
     /// The faults.
@@ -219,16 +224,7 @@ impl Plan {
 
     /// Whether it has no fault, and no latency that may exceed the timeouts of nodes.
     pub(crate) fn has_healthy_network(&self) -> bool {
-        let links = self
-            .network
-            .links
-            .iter()
-            .filter(|link| link.from != link.to);
-        let mut latencies = links
-            .map(|link| link.latency)
-            .chain([self.network.node_latency]);
-        self.faults.is_empty()
-            && latencies.all(|latency| latency.longest() <= generate::MAX_HEALTHY_LATENCY)
+        self.faults.is_empty() && self.longest_node_latency() <= generate::MAX_HEALTHY_LATENCY
     }
 
     /// Whether its nodes begin as the old program.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Plan, Time, WorkloadName, equal_values, error::PlanError, shape::claims};
-use crate::simulation::FaultKind;
+use crate::simulation::{FaultKind, Nanos};
 
 /// The most nodes, keys or operations; no machine could finish larger runs.
 const MAX_NODES: u32 = 100;
@@ -172,8 +172,25 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
             check(place, node.into(), 0, last_node)?;
         }
     }
+    check_parts(plan, last_node)?;
     check_steps(plan, last_node)?;
     check_faults(plan, last_node)
+}
+
+fn check_parts(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
+    for (index, part) in plan.parts.iter().enumerate() {
+        let place = |field| format!("parts[{index}].{field}");
+        let check_time = |field, time: Nanos| check(place(field), time.0, 0, MAX_TIME_NS);
+        check_time("begin_ns", part.begin_ns)?;
+        check(place("timeout_ns"), part.timeout_ns.0, 1, MAX_TIME_NS)?;
+        check_time("client_latency", part.client_latency.longest())?;
+        check_time("node_latency", part.node_latency.longest())?;
+        for link in &part.links {
+            check_time("links", link.latency.longest())?;
+            check(place("links"), link.from.max(link.to).into(), 0, last_node)?;
+        }
+    }
+    Ok(())
 }
 
 fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {

@@ -270,6 +270,8 @@ enum Alarm {
     DiskErrorEnds,
     /// The next steps of a scenario may be due.
     Agenda,
+    /// The later part of a chain at this position begins.
+    Part(u32),
 }
 
 impl Alarm {
@@ -282,6 +284,7 @@ impl Alarm {
             Self::InternalFault(position) => 4 << 32 | position as u64,
             Self::DiskErrorEnds => 5 << 32,
             Self::Agenda => 6 << 32,
+            Self::Part(position) => 7 << 32 | position as u64,
         }
     }
 
@@ -296,6 +299,7 @@ impl Alarm {
             4 => Self::InternalFault(index),
             5 => Self::DiskErrorEnds,
             6 => Self::Agenda,
+            7 => Self::Part(index),
             _ => Self::Settled,
         }
     }
@@ -313,6 +317,8 @@ struct Runner<'a, W: Workload, N: Nodes> {
     identity_owners: Vec<u32>,
     /// The number of clients with work left in this stage.
     active_clients: usize,
+    /// The timeout of the plan, or of the current part of a chain.
+    client_timeout: Nanos,
     /// The number of consecutive operations that timed out.
     consecutive_timeouts: u32,
     backoff_random: Random,
@@ -408,6 +414,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             client_state,
             identity_owners: Vec::new(),
             active_clients: 0,
+            client_timeout: plan.timeout_ns,
             consecutive_timeouts: 0,
             backoff_random: Random::new(plan.network.seed, Purpose::Pauses),
             history: History {
@@ -520,6 +527,10 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
         }
         self.cluster.start();
         self.schedule_internal_faults();
+        for (position, part) in (0..).zip(&self.plan.parts) {
+            let alarm = Alarm::Part(position).pack();
+            self.cluster.simulation.set_alarm(part.begin_ns, alarm);
+        }
         for client in 0..self.plan.clients.len() {
             self.add_client(Work::Plan { client, next: 0 });
         }
@@ -671,8 +682,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             return Nanos::ZERO;
         }
         let max_backoff = self
-            .plan
-            .timeout_ns
+            .client_timeout
             .times(self.consecutive_timeouts.min(MAX_BACKOFF_FACTOR).into());
         Nanos(self.backoff_random.below(max_backoff.0))
     }
@@ -712,9 +722,9 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
         let needs_long_timeout = self.stage == RunStage::Recovery
             || self.stage == RunStage::FinalReads && self.plan.program.is_some();
         if needs_long_timeout && self.plan.time != Time::Real {
-            return self.plan.timeout_ns.max(LONG_TIMEOUT);
+            return self.client_timeout.max(LONG_TIMEOUT);
         }
-        self.plan.timeout_ns
+        self.client_timeout
     }
 
     /// The client that is still waiting for the response to this operation.
@@ -735,10 +745,21 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             Alarm::InternalFault(position) => self.begin_internal_fault(position as usize),
             Alarm::DiskErrorEnds => self.restart_after_error(),
             Alarm::Agenda => self.take_due_steps(),
+            Alarm::Part(position) => self.begin_part(position as usize),
             Alarm::Settled if matches!(self.stage, RunStage::Working | RunStage::Recovery) => {
                 self.end_stage();
             }
             Alarm::Settled => self.begin_final_reads(),
+        }
+    }
+
+    /// Switches to the latencies and the timeout of a chain's later part, unless the operations are over.
+    fn begin_part(&mut self, position: usize) {
+        if self.stage == RunStage::Working {
+            let part = &self.plan.parts[position];
+            self.client_timeout = part.timeout_ns;
+            let simulation = &mut self.cluster.simulation;
+            simulation.set_latencies(part.client_latency, part.node_latency, &part.links);
         }
     }
 
@@ -872,8 +893,8 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             }
             RetryTarget::Later => {
                 *node = (*node + 1) % self.plan.nodes;
-                let at = now + Nanos(self.plan.timeout_ns.0 / 2);
-                retry.deadline = at + self.plan.timeout_ns;
+                let at = now + Nanos(self.client_timeout.0 / 2);
+                retry.deadline = at + self.client_timeout;
                 self.cluster
                     .simulation
                     .set_alarm(at, Alarm::Retry(op).pack());

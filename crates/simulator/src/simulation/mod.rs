@@ -476,6 +476,11 @@ impl<M: Clone> Simulation<M> {
         self.network.speed_up();
     }
 
+    /// Sets the latencies of the messages that are sent from now on.
+    pub(crate) fn set_latencies(&mut self, of_clients: Latency, of_nodes: Latency, links: &[Link]) {
+        self.network.set_latencies(of_clients, of_nodes, links);
+    }
+
     /// The token of the next event if that is an alarm, else `None`.
     pub fn next_alarm(&self) -> Option<u64> {
         match self.queue.peek()? {

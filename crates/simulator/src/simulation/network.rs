@@ -12,7 +12,7 @@ use sibcheck_base::{
 };
 
 use super::{
-    Address, MessageEffect, NetworkPlan, faults::FaultKind, latency::Latency, nemesis::Epoch,
+    Address, Link, MessageEffect, NetworkPlan, faults::FaultKind, latency::Latency, nemesis::Epoch,
 };
 
 /// Message counts of one run.
@@ -170,26 +170,12 @@ impl Network {
     /// A network without faults among `nodes` nodes.
     pub(super) fn new(plan: &NetworkPlan, nodes: u32) -> Self {
         let nodes = nodes as usize;
-        let mut node_latency = vec![plan.node_latency; nodes * nodes];
-        // A node's link to itself leads to the services.
-        for own in node_latency.iter_mut().step_by(nodes + 1) {
-            *own = plan.client_latency;
-        }
-        let mut holds = vec![false; nodes * nodes];
-        for link in &plan.links {
-            let (from, to) = (link.from as usize, link.to as usize);
-            if from < nodes && to < nodes {
-                node_latency[from * nodes + to] = link.latency;
-                holds[from * nodes + to] =
-                    from != to && matches!(link.latency, Latency::SeldomLate { .. });
-            }
-        }
-        Self {
+        let mut network = Self {
             nodes,
             client_latency: plan.client_latency,
             batch_interval: plan.together_ns,
-            node_latency,
-            holds,
+            node_latency: Vec::new(),
+            holds: Vec::new(),
             partition_counts: vec![0; nodes * nodes],
             links: vec![LinkState::default(); nodes * nodes],
             arrived_once: BTreeSet::new(),
@@ -206,6 +192,28 @@ impl Network {
                 ..MessageSeeder::default()
             }),
             traffic: Traffic::default(),
+        };
+        network.set_latencies(plan.client_latency, plan.node_latency, &plan.links);
+        network
+    }
+
+    /// Sets the latencies of the messages that are sent from now on.
+    pub(super) fn set_latencies(&mut self, of_clients: Latency, of_nodes: Latency, links: &[Link]) {
+        let nodes = self.nodes;
+        self.client_latency = of_clients;
+        self.node_latency = vec![of_nodes; nodes * nodes];
+        // A node's link to itself leads to the services.
+        for own in self.node_latency.iter_mut().step_by(nodes + 1) {
+            *own = of_clients;
+        }
+        self.holds = vec![false; nodes * nodes];
+        for link in links {
+            let (from, to) = (link.from as usize, link.to as usize);
+            if from < nodes && to < nodes {
+                self.node_latency[from * nodes + to] = link.latency;
+                self.holds[from * nodes + to] =
+                    from != to && matches!(link.latency, Latency::SeldomLate { .. });
+            }
         }
     }
 
@@ -416,7 +424,6 @@ impl Network {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::simulation::Link;
 
     fn network() -> Network {
         let latency = Latency::Uniform {

@@ -71,6 +71,8 @@ struct StoredPlan<A, K = Vec<Key>, V = Vec<Json>> {
     anti_entropy_ns: Nanos,
     settle_ns: Nanos,
     scenario_ns: Option<Nanos>,
+    #[serde(default)]
+    parts: Vec<super::Part>,
     clients: Vec<Vec<PlanStep<A>>>,
     faults: Vec<Fault>,
     expect: Option<ExpectedVerdict>,
@@ -289,6 +291,7 @@ impl<A, K, V> StoredPlan<A, K, V> {
             anti_entropy_ns: self.anti_entropy_ns,
             settle_ns: self.settle_ns,
             scenario_ns: self.scenario_ns,
+            parts: self.parts,
             clients: self.clients.into_iter().map(steps).collect(),
             faults: self.faults,
             expect: self.expect,

@@ -245,10 +245,13 @@ fn merge_nodes(TimedScript { plan, lines }: &mut TimedScript, from: u32, into: u
         line.step.node = kept(line.step.node);
     }
     plan.nodes -= 1;
-    plan.network.links.retain_mut(|link| {
-        (link.from, link.to) = (kept(link.from), kept(link.to));
-        link.from != link.to
-    });
+    let later_links = plan.parts.iter_mut().map(|part| &mut part.links);
+    for links in later_links.chain([&mut plan.network.links]) {
+        links.retain_mut(|link| {
+            (link.from, link.to) = (kept(link.from), kept(link.to));
+            link.from != link.to
+        });
+    }
     plan.faults.retain_mut(|fault| {
         let what = fault.what.with_nodes(kept);
         what.map(|what| fault.what = what).is_some()

@@ -166,6 +166,7 @@ impl TimedScript {
         self.plan.network.client_latency = latency;
         self.plan.network.node_latency = latency;
         self.plan.network.links.clear();
+        self.plan.parts.clear();
         if self.plan.time == Time::Lockstep && !has_store_tasks {
             self.plan.fit_timeouts_to_network();
         }
@@ -193,6 +194,7 @@ impl TimedScript {
         matches!(network.client_latency, Latency::Constant { .. })
             && network.client_latency == network.node_latency
             && network.links.is_empty()
+            && self.plan.parts.is_empty()
     }
 
     /// The typical latency of clients' messages.
