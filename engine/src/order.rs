@@ -10,7 +10,7 @@ use crate::{Progress, SearchPolicy, Shard, StopRule};
 /// What the probes of a dialect are assumed to cost: as much as eight runs of a small cluster.
 const PROBE_COST: u64 = 20_000;
 
-/// Whether the dialect at this position is covered before others get any runs, and has no time limit once it has begun. A check
+/// Whether the dialect at this position is covered before others get any runs. A check
 /// treats all dialects alike. An open search has many more, of which the first few cover most of the others.
 pub const fn is_required(policy: SearchPolicy, dialect: usize) -> bool {
     policy.plans_runs || dialect == 0

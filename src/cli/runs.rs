@@ -28,8 +28,8 @@ pub(super) struct Budget {
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 
-    /// How long to check, as in 30s, 10m or 2h. Probes count, and all subjects share the time. Only shrinking and the few
-    /// runs that a verdict needs may go beyond it. With --runs, the check ends at whichever limit comes first
+    /// How long to check, as in 30s, 10m or 2h. Probes count, and all subjects share the time. If it ends before each fault
+    /// level of a program has had a run, the verdict is UNKNOWN. Kept cases and shrinking may go beyond it. With --runs, the check ends at whichever limit comes first
     #[arg(long = "for", value_name = "DURATION", value_parser = durations::parse)]
     pub(super) duration: Option<Duration>,
 

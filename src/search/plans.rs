@@ -15,7 +15,7 @@ use sibcheck_engine::{
     Account, Engine, FailureClass, Identity, KeptCase, Progress, Replay, Shard, ShouldStop,
     StopRule, Target,
 };
-use sibcheck_results::{Basis, SubjectResult, exit::Failure};
+use sibcheck_results::{Basis, RowState, SubjectResult, exit::Failure};
 use sibcheck_simulator::plans::{Guarantee, Plan, Shape};
 
 use super::{SearchContext, kept::KeptPlans, pool_folder::PoolFolder};
@@ -202,6 +202,17 @@ impl<'a, S: Subject> Plans<'a, S> {
         if checked.proof.is_some() || campaign.error.is_some() || campaign.request().policy.is_small
         {
             return;
+        }
+        let unreached = campaign.unreached_levels();
+        if !unreached.is_empty() && !campaign.rule.interrupt.is_raised() {
+            let detail = format!(
+                "--for has left no time for a run with {}; raise it",
+                unreached.join(", ")
+            );
+            checked
+                .basis
+                .unproven
+                .push(RowState::NotTested.row("fault levels", detail));
         }
         let left_out = campaign.left_out(&*self.under_test.subject);
         if !left_out.is_empty() {

@@ -1,11 +1,16 @@
 //! The phases of the search in a program: small runs in each dialect as soon as it is known, and then all dialects together.
 
+use std::time::Duration;
+
 use sibcheck_base::{outside::Outside, sorting::Order, stopwatch::Stopwatch, temporary::Temporary};
 use sibcheck_checkers::Outcome;
 use sibcheck_driver::driver::ClusterStatus;
 use sibcheck_engine::{KeptCase, Progress, Shard, StopRule, is_required};
-use sibcheck_results::{SubjectResult, exit::Failure};
-use sibcheck_simulator::plans::Guarantee;
+use sibcheck_results::{
+    SubjectResult,
+    exit::{Exit, Failure},
+};
+use sibcheck_simulator::{durations, plans::Guarantee};
 
 use super::{
     Results, SearchContext, SubjectSearch,
@@ -96,17 +101,36 @@ impl<'a> ProgramSearch<'a> {
         })
     }
 
-    /// Runs probes, and enters their cost in the account.
-    fn probe<T>(&mut self, rule: &StopRule, probe: impl FnOnce(&mut Probes) -> T) -> T {
+    /// Runs probes, and enters their cost in the account. Fails if the user's time for a check ends before they do.
+    fn probe<T>(
+        &mut self,
+        rule: &StopRule,
+        probe: impl FnOnce(&mut Probes) -> T,
+    ) -> Result<T, Failure> {
+        let job = self.context.job;
+        let limit = job.duration.filter(|_| job.policy().needs_verdict);
         let watch = Stopwatch::start();
         let clusters = ClusterStatus::started();
-        let result = probe(&mut self.probes);
+        let result = match limit {
+            Some(_) => rule.abandoning(Duration::ZERO, || probe(&mut self.probes)),
+            None => probe(&mut self.probes),
+        };
         rule.account.add(
             "probes",
             ClusterStatus::started() - clusters,
             watch.elapsed(),
         );
-        result
+        match limit {
+            Some(limit) if rule.is_over() && rule.interrupt.signal().is_none() => Err(Failure {
+                exit: Exit::Inconclusive,
+                message: format!(
+                    "the verdict is UNKNOWN: --for {} has ended the check during its probes, and all runs at its fault \
+                     levels are left; raise --for, or write a profile with `sibcheck init`, which saves most probes",
+                    durations::format(limit)
+                ),
+            }),
+            _ => Ok(result),
+        }
     }
 
     /// Takes a step, which adds further steps or the targets of a phase.
@@ -122,13 +146,14 @@ impl<'a> ProgramSearch<'a> {
                     self.kept.is_empty() && job.policy().begins_small && job.shard == Shard::WHOLE;
                 self.steps.push(ProgramStep::Detect { has_small_runs });
                 if has_small_runs {
-                    let first = self.probe(rule, |probes| program::first_dialect(probes, observer));
+                    let first =
+                        self.probe(rule, |probes| program::first_dialect(probes, observer))?;
                     self.steps.extend(first.map(ProgramStep::PrepareSmallRuns));
                 }
             }
             ProgramStep::Detect { has_small_runs } => {
                 let dialects =
-                    self.probe(rule, |probes| program::dialects(probes, profile, observer))?;
+                    self.probe(rule, |probes| program::dialects(probes, profile, observer))??;
                 for evidence in &self.probes.extensions {
                     observer.note(&format!(
                         "inferred {evidence}; use --dialect to choose the dialect yourself"
@@ -152,7 +177,7 @@ impl<'a> ProgramSearch<'a> {
                     program::probing(probes, &dialect, observer, |probes| {
                         probes.prepare_small(&dialect, has_runs)
                     })
-                });
+                })?;
                 let position = self.steps.len();
                 let mut seed = job.seed;
                 for prepared in sizes.map_err(program::refusal(profile))? {
@@ -194,7 +219,7 @@ impl<'a> ProgramSearch<'a> {
             program::probing(probes, &dialect, observer, |probes| {
                 probes.prepare(&dialect, observer.logging())
             })
-        });
+        })?;
         let mut prepared = prepared.map_err(program::refusal(profile))?;
         if !job.policy().plans_runs && !rule.interrupt.is_raised() {
             self.announce(&prepared);
@@ -253,6 +278,13 @@ impl<'a> ProgramSearch<'a> {
         let mut own = Results::default();
         own.report.subjects.append(&mut self.small_findings);
         if job.policy().plans_runs {
+            // A dialect that had too little time counts as one that had none, if another has tested shared state.
+            let has_verdict = |target: &DialectSearch<'_>| {
+                !target.was_cut_short() && target.dialect.dialect.has_shared_state()
+            };
+            if targets.iter().any(has_verdict) {
+                targets.retain(|target| !target.was_cut_short() || target.has_kept_cases());
+            }
             // Results come in the order of the dialects, but one that ends the check comes last.
             targets.order_by_key(|target| {
                 let is_last = job.shard == Shard::WHOLE && target.progress().has_certain_finding;
@@ -328,11 +360,10 @@ impl SubjectSearch for ProgramSearch<'_> {
 
     fn advance(&mut self, rule: &StopRule, at: usize) -> Result<(), Failure> {
         if self.targets[at].is_none() {
-            if is_required(self.context.job.policy(), at) {
+            if at == 0 || rule.duration.is_none() && is_required(self.context.job.policy(), at) {
                 self.targets[at] = Some(self.begin_dialect(rule, at)?);
             } else {
-                let target =
-                    rule.abandoning(std::time::Duration::ZERO, || self.begin_dialect(rule, at));
+                let target = rule.abandoning(Duration::ZERO, || self.begin_dialect(rule, at));
                 self.targets[at] = (!rule.is_over()).then_some(target).transpose()?;
             }
         }

@@ -158,11 +158,7 @@ fn only_a_check_that_time_has_ended_says_how_to_search_for_longer() {
     let Some(folder) = first_runs_project("longer") else {
         return;
     };
-    for (options, says_it) in [
-        ("--for 1ms", true),
-        ("--for 1ms --verbose", true),
-        ("--runs 1", false),
-    ] {
+    for (options, says_it) in [("", true), ("--verbose", true), ("--runs 1", false)] {
         let output = check_class(
             &folder,
             "Workloads",

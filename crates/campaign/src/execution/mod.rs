@@ -1,7 +1,8 @@
 //! Runs the schedule of one store or dialect on all threads, for `check`, `fuzz` and Rust tests alike.
 //!
 //! The results of the queued runs are counted in order. When the time is over, nothing more starts, and runs that go on for
-//! long are abandoned. A check then still makes the runs without which it would have no verdict.
+//! long are abandoned. A check then still makes the runs without which it would have no verdict, unless the user has limited
+//! the time of a program's check.
 
 mod executor;
 mod state;
@@ -67,6 +68,8 @@ pub struct Campaign {
     pub jobs: usize,
     schedule: Schedule,
     phase: CampaignPhase,
+    /// Whether the user's time also ends the runs that a verdict needs. Those of a store in this process take no time to speak of.
+    has_deadline: bool,
     /// The number of finished runs, and of those that no fault level counts.
     runs: u64,
     other_runs: u64,
@@ -85,6 +88,9 @@ impl Campaign {
     ) -> Self {
         Self {
             phase: CampaignPhase::New,
+            has_deadline: rule.duration.is_some()
+                && request.policy.needs_verdict
+                && subject.capabilities().is_program,
             schedule: Schedule::new(subject, state, request, rule.duration.is_some()),
             origin: None,
             error: None,
@@ -157,6 +163,17 @@ impl Campaign {
         } else {
             Vec::new()
         }
+    }
+
+    /// The names of the fault levels that the user's time has left without a run.
+    pub fn unreached_levels(&self) -> Vec<&'static str> {
+        let is_unreached = |level: &&FaultLevel| self.is_past_deadline() && level.done() == 0;
+        let levels = self.schedule.state.levels.iter().filter(is_unreached);
+        levels.map(|level| level.name).collect()
+    }
+
+    fn is_past_deadline(&self) -> bool {
+        self.has_deadline && self.rule.is_over()
     }
 
     /// How far it has come.
@@ -239,7 +256,7 @@ impl Campaign {
         self.phase = self.next_phase();
         if self.phase == CampaignPhase::Verdict {
             self.schedule.queue_for_verdict(subject);
-            if self.schedule.queue.is_empty() {
+            if self.schedule.queue.is_empty() || self.is_past_deadline() {
                 self.phase = CampaignPhase::Ended;
             }
         } else if self.schedule.queue.is_empty() {
@@ -249,6 +266,7 @@ impl Campaign {
         let overtime = match self.phase {
             CampaignPhase::New | CampaignPhase::Ended => return Vec::new(),
             CampaignPhase::Rounds => OVERTIME,
+            _ if self.has_deadline => OVERTIME,
             CampaignPhase::FirstRuns if !needs_verdict => OVERTIME_OF_FIRST_RUN,
             CampaignPhase::FirstRuns | CampaignPhase::Verdict => Duration::MAX,
         };
@@ -475,9 +493,12 @@ struct RunningQueue<'t, S: Subject> {
 
 impl<S: Subject> pool::TaskSource for RunningQueue<'_, S> {
     type Task = (Task, u64);
-    type Output = TaskResult<S>;
+    type Output = Vec<TaskResult<S>>;
 
     fn next_task(&mut self) -> Option<Self::Task> {
+        if self.campaign.is_past_deadline() {
+            return None;
+        }
         let Campaign {
             rule,
             schedule,
