@@ -24,7 +24,7 @@ pub(super) struct Budget {
 
     /// The number of runs for each store, each library, or each fault level of a program. A list such as 5,20,20 gives each
     /// store or level its own number, and the last one stands for all further ones [default: 2000, or 700 for a store with a leader; a program gets each kind of run once, and
-    /// then more until its runs have taken 10 s, or 25 to 33 s if it has a leader; probes and shrinking come on top]
+    /// then more until its runs have taken 3 s, or 20 s if it has a leader; probes and shrinking come on top]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 

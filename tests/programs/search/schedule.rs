@@ -132,6 +132,63 @@ fn runs_grow_unless_their_size_is_declared() {
 }
 
 #[test]
+fn later_runs_share_a_cluster_and_a_failure_keeps_only_the_parts_that_it_needs() {
+    let Some(folder) = races_and_crashes_project("chains") else {
+        return;
+    };
+    let check = |class, code| {
+        let bin = format!("--bin 'python3 -S storage.py {class}'");
+        let flags = "--runs 4 --skip-source 'short scenarios'";
+        report(
+            &folder,
+            &format!("sibcheck check {bin} {REGISTER} {flags}"),
+            code,
+        )
+    };
+    let passed = check("Memory", 0);
+    assert_eq!(passed["stores"][0]["runs"]["valid"], 4);
+    assert_eq!(runs_of(&passed, "random runs"), 2);
+    assert_eq!(runs_of(&passed, "short scenarios"), 0);
+    // The three parts have 9, 9 and 30 keys.
+    for (class, is_chain) in [("KeepsTwentyKeys", false), ("KeepsFortyKeys", true)] {
+        let found = check(class, 1);
+        let saved = found["stores"][0]["violation"]["saved_in"]
+            .as_str()
+            .unwrap();
+        let plan = fs::read_to_string(folder.join(saved).join("plan.json")).unwrap();
+        assert_eq!(plan.contains("\"parts\""), is_chain, "{class}");
+        let replay =
+            format!("sibcheck replay --bin 'python3 -S storage.py {class}' {saved}/plan.json");
+        run_script(&folder, &replay).expect(1, &[]);
+        assert_repeats(&folder, &found);
+    }
+}
+
+#[test]
+fn a_workload_without_shared_state_gets_four_runs() {
+    let Some(folder) = races_and_crashes_project("stateless") else {
+        return;
+    };
+    let command = "sibcheck check --bin 'python3 -S ids.py locked' --dialect unique-ids --nodes 1 --faults none --seed 1";
+    assert_eq!(report(&folder, command, 0)["stores"][0]["runs"]["valid"], 4);
+}
+
+#[test]
+fn a_node_that_ignores_requests_and_still_responds_is_not_restarted_for_each_dialect() {
+    let Some(folder) = races_and_crashes_project("detection") else {
+        return;
+    };
+    let [named, detected] = ["--dialect lin-kv", ""].map(|dialect| {
+        let bin = "--bin 'python3 -S storage.py TimesOutAlone'";
+        let command =
+            format!("sibcheck check {bin} {dialect} --faults none --runs 1 --ops 10 --seed 1");
+        let output = run_script(&folder, &format!("{command} --shrink-for 0s --format json"));
+        runs_of(&serde_json::from_str(&output.stdout).unwrap(), "probes")
+    });
+    assert!(named > 0 && detected <= named + 8, "{named}, {detected}");
+}
+
+#[test]
 fn a_slow_start_changes_no_run() {
     let Some(folder) = races_and_crashes_project("slow") else {
         return;
@@ -153,19 +210,14 @@ fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
     let Some(folder) = races_and_crashes_project("limit") else {
         return;
     };
-    for command in ["check", "fuzz"] {
-        let search = format!("sibcheck {command} --bin 'python3 -S ids.py locked' {IDS} --for 0s");
-        let passed = report(&folder, &search, 0);
-        assert_eq!(
-            ["small runs", "random runs", "bursts"].map(|source| runs_of(&passed, source)),
-            [0, 1, 0]
-        );
-        assert!(
-            passed["stores"][0]["caveats"]
-                .to_string()
-                .contains("no time for: bursts")
-        );
-    }
+    let search = format!("sibcheck fuzz --bin 'python3 -S ids.py locked' {IDS} --for 0s");
+    let passed = report(&folder, &search, 0);
+    assert_eq!(
+        ["small runs", "random runs", "bursts"].map(|source| runs_of(&passed, source)),
+        [0, 1, 0]
+    );
+    let caveats = passed["stores"][0]["caveats"].to_string();
+    assert!(caveats.contains("no time for: bursts"), "{caveats}");
     // The first run of this seed does not exercise all of these faults.
     let command = "sibcheck check --store dynamo --faults crash,loss,pause,partition --ops 10 --seed 1 --for 0s";
     report(&folder, &format!("{command} --runs 1"), 3);
@@ -173,11 +225,24 @@ fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
 }
 
 #[test]
+fn a_check_that_the_limit_ends_before_its_first_runs_is_unknown() {
+    let Some(folder) = races_and_crashes_project("deadline") else {
+        return;
+    };
+    // Without the limit, each of these would wait for its node for an hour, and fail.
+    let check = "sibcheck check --bin 'sleep 3600' --startup-timeout 1h --seed 1";
+    run_script(&folder, &format!("{check} --for 200ms"))
+        .expect(3, &["UNKNOWN", "during its probes"]);
+    let declared = "--dialect echo --nodes 1 --node-names n1 --time lockstep --faults none --leave-out all --ops 10 --runs 1";
+    run_script(&folder, &format!("{check} {declared} --for 3s")).expect(3, &["UNKNOWN", "--for"]);
+}
+
+#[test]
 fn after_the_limit_no_further_dialect_begins() {
     let Some(folder) = races_and_crashes_project("dialects") else {
         return;
     };
-    let command = "sibcheck check --bin 'sibcheck node --store raft' --nodes 1 --faults none --seed 1 --for 0s";
+    let command = "sibcheck fuzz --bin 'sibcheck node --store raft' --nodes 1 --faults none --seed 1 --for 0s";
     let passed = report(&folder, command, 0);
     assert_eq!(passed["stores"].as_array().unwrap().len(), 1);
     assert!(passed.to_string().contains(": not begun"));

@@ -22,13 +22,23 @@ const MAX_KEYS_TRIED_ALONE: usize = 3;
 pub(super) struct TaskResult<S: Subject> {
     pub(super) task: Task,
     pub(super) elapsed: Duration,
+    /// Whether it was a part of a chain that has not passed, and so has run alone.
+    pub(super) was_split: bool,
     /// `None` if the subject could not take the plan.
     pub(super) result: Result<Option<RunSummary<S>>, RunError>,
+}
+
+impl<S: Subject> TaskResult<S> {
+    const fn is_failure(&self) -> bool {
+        matches!(&self.result, Ok(Some(summary)) if summary.failure.is_some())
+    }
 }
 
 /// What is kept of a finished run.
 pub(super) struct RunSummary<S: Subject> {
     pub(super) plan: Plan,
+    /// Whether it has served, and its history is valid.
+    is_valid: bool,
     /// Its internal faults, if it has passed and no level counts it. Some of these occur in no other runs.
     pub(super) uncounted: Tally,
     pub(super) learned: S::Facts,
@@ -53,13 +63,57 @@ pub(super) struct Executor<'a, S: Subject> {
 }
 
 impl<S: Subject> Executor<'_, S> {
-    /// Runs a task in the folder with this number.
-    pub(super) fn execute(&self, mut task: Task, number: u64) -> TaskResult<S> {
+    /// Runs a task in the folder with this number. A chain that does not pass gives a result for each of its parts.
+    pub(super) fn execute(&self, mut task: Task, number: u64) -> Vec<TaskResult<S>> {
+        if task.later_parts.is_empty() {
+            return vec![self.execute_once(task, number)];
+        }
+        let mut parts = std::mem::take(&mut task.later_parts);
+        parts.insert(0, task);
+        let plan_of = |part: &Task| part.clone().take_plan(self.subject, &self.request);
+        let Some(plan) = Plan::chain(&Vec::from_iter(parts.iter().map(plan_of))) else {
+            return self.execute_each(parts, false);
+        };
+        let mut whole = parts[0].clone();
+        whole.plan = Some(plan);
+        whole.later_parts = parts[1..].to_vec();
+        whole.estimate = parts.iter().map(|part| part.estimate).sum();
+        let chain = self.execute_once(whole, number);
+        let has_failed = match &chain.result {
+            Ok(Some(summary)) if summary.failure.is_some() => true,
+            Ok(Some(RunSummary { is_valid: true, .. })) | Err(_) => return vec![chain],
+            Ok(_) => false,
+        };
+        let mut results = self.execute_each(parts, true);
+        if has_failed && !results.iter().any(TaskResult::is_failure) {
+            // The failure needs the earlier parts. It comes first, since the time may have cut the other runs short.
+            results.insert(0, chain);
+        } else {
+            results[0].elapsed += chain.elapsed;
+        }
+        results
+    }
+
+    /// Runs the parts of a chain on fresh clusters, up to the first that fails.
+    fn execute_each(&self, parts: Vec<Task>, was_split: bool) -> Vec<TaskResult<S>> {
+        let mut results: Vec<TaskResult<S>> = Vec::new();
+        for part in parts {
+            let result = results.push_mut(self.execute_once(part, self.subject.next_run()));
+            result.was_split = was_split;
+            if result.is_failure() || result.result.is_err() {
+                break;
+            }
+        }
+        results
+    }
+
+    fn execute_once(&self, mut task: Task, number: u64) -> TaskResult<S> {
         let watch = Stopwatch::start();
         let result = self.run(&mut task, number);
         TaskResult {
             task,
             elapsed: watch.elapsed(),
+            was_split: false,
             result,
         }
     }
@@ -104,7 +158,9 @@ impl<S: Subject> Executor<'_, S> {
         let known = &self.known;
         let mut behaviours = None;
         let run = match (task.supplier.kind(), request.policy.records_behaviours) {
-            (None, false) => Some(subject.attempt(&plan, Purpose::Search, number, known)?),
+            (None, false) if task.later_parts.is_empty() => {
+                Some(subject.attempt(&plan, Purpose::Search, number, known)?)
+            }
             (None | Some(SourceKind::Reshaped), true) => {
                 let (observed, learned, mut seen) = subject.explore(&plan, number, known)?;
                 add_outcomes(&mut seen, &observed.run);
@@ -135,7 +191,7 @@ impl<S: Subject> Executor<'_, S> {
         }
         let counts = task
             .level
-            .map(|level| count(&self.levels[level], &plan, &observed));
+            .map(|level| count(&self.levels[level], task, &plan, &observed));
         let mut uncounted = Tally::default();
         if counts.is_none() && !observed.is_finding() {
             uncounted.count_faults(&plan, &observed.run, FaultName::is_internal);
@@ -143,6 +199,7 @@ impl<S: Subject> Executor<'_, S> {
                 uncounted.short_scenarios = plan.keys.len() as u64;
             }
         }
+        let is_valid = observed.outcome() == Outcome::Valid && unserved.is_none();
         let shortfalls = observed.run.record.shortfalls.clone();
         let failure = Some(observed).filter(ObservedRun::is_finding);
         if let Some(observed) = &failure {
@@ -150,6 +207,7 @@ impl<S: Subject> Executor<'_, S> {
         }
         Ok(Some(RunSummary {
             plan,
+            is_valid,
             uncounted,
             learned,
             counts,
@@ -161,8 +219,13 @@ impl<S: Subject> Executor<'_, S> {
     }
 }
 
-/// The statistics of one run at a level.
-fn count(level: &FaultLevel, plan: &Plan, observed: &ObservedRun) -> (Tally, FaultLevel) {
+/// The statistics of one task at a level. A chain that has passed counts as all its parts.
+fn count(
+    level: &FaultLevel,
+    task: &Task,
+    plan: &Plan,
+    observed: &ObservedRun,
+) -> (Tally, FaultLevel) {
     let mut tally = Tally::default();
     if observed.breakdown().is_none() {
         tally.count_as(observed.outcome(), plan, &observed.run);
@@ -173,7 +236,12 @@ fn count(level: &FaultLevel, plan: &Plan, observed: &ObservedRun) -> (Tally, Fau
     if observed.is_finding() {
         level.failed = true;
     } else {
-        level.count(plan, &observed.run);
+        for _ in 0..task.parts() {
+            level.count(plan, &observed.run);
+        }
+        for runs in tally.outcomes.values_mut() {
+            *runs += task.later_parts.len() as u64;
+        }
     }
     (tally, level)
 }

@@ -369,6 +369,9 @@ impl Campaign {
             self.schedule.discard(|task| task.plan.is_some());
             for task in &mut self.schedule.queue {
                 use_real_time(&mut task.bounds);
+                for part in &mut task.later_parts {
+                    use_real_time(&mut part.bounds);
+                }
             }
         }
         if task.level.is_some() {
@@ -394,22 +397,32 @@ impl Campaign {
             shortfalls,
             failure,
             unserved,
+            ..
         } = summary;
+        let runs = if failure.is_some() {
+            1
+        } else {
+            task.parts() as u64
+        };
         let policy = self.policy();
-        self.schedule
-            .ledger
-            .settle(task.supplier, task.estimate, S::statistics(&learned).cost);
+        self.schedule.ledger.settle(
+            task.supplier,
+            runs,
+            task.estimate,
+            S::statistics(&learned).cost,
+        );
         self.learn(subject, &task, learned);
-        self.runs += 1;
+        self.runs += runs;
         self.schedule.state.tally.shortfalls.extend(shortfalls);
         self.schedule.state.tally.add(&uncounted);
         if let Some((level, (tally, result))) = task.level.zip(counts) {
             self.schedule.state.tally.add(&tally);
             let level = &mut self.schedule.state.levels[level];
-            level.planned += u64::from(!policy.plans_runs || level.planned == level.done());
+            let needed = level.done() + runs;
+            level.planned = needed.max(level.planned + u64::from(!policy.plans_runs));
             level.add(result);
         } else if failure.is_none() {
-            self.other_runs += 1;
+            self.other_runs += runs;
         }
         if let Some(observed) = failure {
             return Some(self.fail(subject, task, plan, observed));
@@ -449,11 +462,12 @@ impl Campaign {
             observed,
             command,
         };
-        // Bounds have no internal faults, and a check of one run has no other run that serves.
+        // Bounds have no internal faults, and a check of one run has neither a chain nor another run that serves.
         let is_learned = matches!(
             task.supplier.kind(),
             Some(SourceKind::Aimed | SourceKind::Idle | SourceKind::Short)
-        ) || failure.observed.serves_nothing()
+        ) || task.parts() > 1
+            || failure.observed.serves_nothing()
             || failure
                 .plan
                 .faults
@@ -513,11 +527,20 @@ impl<S: Subject> pool::TaskSource for RunningQueue<'_, S> {
         Some((schedule.queue.pop_front()?, self.subject.next_run()))
     }
 
-    fn observe(
+    fn observe(&mut self, results: Self::Output) {
+        for result in results {
+            self.count(result);
+        }
+    }
+}
+
+impl<S: Subject> RunningQueue<'_, S> {
+    fn count(
         &mut self,
         TaskResult {
             task,
             elapsed,
+            was_split,
             result,
         }: TaskResult<S>,
     ) {
@@ -525,6 +548,7 @@ impl<S: Subject> pool::TaskSource for RunningQueue<'_, S> {
         if campaign.phase == CampaignPhase::Ended {
             return;
         }
+        campaign.schedule.makes_chains &= !was_split;
         self.costs.push(RunTime {
             supplier: task.supplier,
             elapsed,

@@ -74,10 +74,10 @@ impl Ledger {
         estimate
     }
 
-    /// Replaces the estimate for a run by its cost.
-    pub(crate) fn settle(&mut self, supplier: Supplier, estimate: u64, cost: u64) {
+    /// Replaces the estimate for so many runs by their cost.
+    pub(crate) fn settle(&mut self, supplier: Supplier, runs: u64, estimate: u64, cost: u64) {
         let entry = self.entry(supplier);
-        entry.runs += 1;
+        entry.runs += runs;
         entry.spent += cost;
         // The saved plans are no part of the rounds.
         if supplier != Supplier::Saved {
@@ -135,7 +135,7 @@ mod tests {
             let mut ledger = Ledger::before(0, true, |_| 0);
             let run = |ledger: &mut Ledger, supplier, cost| {
                 let estimate = ledger.charge(supplier);
-                ledger.settle(supplier, estimate, cost);
+                ledger.settle(supplier, 1, estimate, cost);
             };
             for _ in 0..100 {
                 run(&mut ledger, Supplier::Level(0), 1_000);

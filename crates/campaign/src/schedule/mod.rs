@@ -5,9 +5,13 @@
 //! them. The *first pass* calls every source that applies in its first four rounds, and lasts until the levels have also
 //! varied their workload.
 //!
+//! In the check of a program, the first run of each level and source gets a fresh cluster. Later random and reshaped runs that
+//! are queued together share one, as a *chain* (`chains.rs`). The runs of the first pass at each level are queued together.
+//!
 //! Several rounds are queued at once, and rely only on what the runs before them have shown. So the sequence does not depend on
 //! the number of threads. A shard is a range of rounds; only the first shard calls the sources in the first four.
 
+mod chains;
 pub(crate) mod kind;
 mod ledger;
 pub(crate) mod plan_pool;
@@ -34,10 +38,10 @@ use source_input::{SourceInput, random_of, with_mixed_faults};
 use sources::{MIN_ROUNDS, PlanSource, SOURCES};
 
 /// The time for the runs of a check, unless a time or their number is given.
-const DEFAULT_TIME: Duration = Duration::from_secs(10);
+const DEFAULT_TIME: Duration = Duration::from_secs(3);
 
-/// The same if the faults of one level force leader changes, and if those of several do: many bugs need several in a certain order.
-const LEADER_TIMES: [Duration; 2] = [Duration::from_secs(25), Duration::from_secs(33)];
+/// The same if the nodes follow a leader, since many bugs need several elections in a certain order.
+const LEADER_TIME: Duration = Duration::from_secs(20);
 
 /// The most rounds in that time.
 const MAX_DEFAULT_ROUNDS: u64 = 500;
@@ -79,6 +83,7 @@ impl Supplier {
 }
 
 /// A run of the sequence.
+#[derive(Clone)]
 pub(crate) struct Task {
     pub(crate) supplier: Supplier,
     /// The fault level at which it is counted, if it is.
@@ -91,9 +96,33 @@ pub(crate) struct Task {
     disk_faults: Vec<FaultName>,
     /// The cost with which the ledger has it until it ends.
     pub(crate) estimate: u64,
+    /// Whether it may be a part of a chain.
+    may_share_cluster: bool,
+    /// The runs that follow it on its cluster.
+    pub(crate) later_parts: Vec<Self>,
 }
 
 impl Task {
+    /// A run of a supplier within these bounds. No level counts it, and it has a random plan and a cluster of its own.
+    const fn new(supplier: Supplier, seed: u64, bounds: Shape) -> Self {
+        Self {
+            supplier,
+            level: None,
+            seed,
+            bounds,
+            plan: None,
+            disk_faults: Vec::new(),
+            estimate: 0,
+            may_share_cluster: false,
+            later_parts: Vec::new(),
+        }
+    }
+
+    /// The number of runs on its cluster.
+    pub(crate) const fn parts(&self) -> usize {
+        1 + self.later_parts.len()
+    }
+
     /// Takes its plan, or generates it.
     pub(crate) fn take_plan(&mut self, subject: &impl Subject, request: &ScheduleRequest) -> Plan {
         self.plan.take().unwrap_or_else(|| {
@@ -120,6 +149,8 @@ pub(crate) struct Schedule {
     /// The number of messages and timers in the first run of each source.
     pub(crate) first_events: Vec<Option<u64>>,
     pub(crate) ledger: Ledger,
+    /// Whether runs share clusters. That ends when a chain has had to be split.
+    pub(crate) makes_chains: bool,
     /// The next round, or `None` before the first is queued.
     round: Option<u64>,
     /// The round before which the sequence ends.
@@ -160,8 +191,10 @@ impl Schedule {
             queue: VecDeque::new(),
             pool: PlanPool::default(),
             first_events: vec![None; SOURCES.len()],
+            makes_chains: request.allows_chains(&state.shape),
             round: None,
             end: match request.runs.iter().max() {
+                None if is_default && request.sizes == Sizes::Stateless => FIRST_ROUNDS,
                 None if is_default => MAX_DEFAULT_ROUNDS,
                 Some(all @ 1..) if rounds.start == 0 => rounds.end.max(
                     (*all).clamp(MIN_ROUNDS, FIRST_ROUNDS) + request.delay(SourceKind::Directed),
@@ -233,6 +266,9 @@ impl Schedule {
                 self.end = round + 1;
                 break;
             }
+        }
+        if self.makes_chains {
+            chains::join(&mut self.queue);
         }
         self.update_planned();
     }
@@ -329,20 +365,23 @@ impl Schedule {
         let mut disk_faults = self.state.levels[level].faults.clone();
         disk_faults.retain(|fault| fault.damages_files());
         Task {
-            supplier: Supplier::Level(level),
             level: Some(level),
-            seed,
-            bounds,
             plan,
             disk_faults,
-            estimate: 0,
+            may_share_cluster: number > 0,
+            ..Task::new(Supplier::Level(level), seed, bounds)
         }
     }
 
     /// Queues the runs that the levels lack up to this round.
     fn queue_levels(&mut self, subject: &impl Subject, round: u64) {
+        let rounds = if self.makes_chains && round > 0 {
+            FIRST_ROUNDS.max(round + 1)
+        } else {
+            round + 1
+        };
         for level in 0..self.state.levels.len() {
-            while self.next_runs[level] < self.runs_of_level(level, round + 1).min(round + 1) {
+            while self.next_runs[level] < self.runs_of_level(level, rounds).min(rounds) {
                 self.enqueue(self.level_task(subject, level, self.next_runs[level]));
                 self.next_runs[level] += 1;
             }
@@ -392,15 +431,14 @@ impl Schedule {
             .filter_map(|plan| plan.map_err(|why| skipped.push(why)).ok())
             .filter(|plan| self.request.permits(plan))
             .take(MAX_QUEUED_PLANS);
-        self.queue.extend(plans.map(|plan| Task {
-            supplier: Supplier::Saved,
-            level: Some(self.state.highest_level()),
-            seed: plan.network.seed,
-            bounds: self.state.shape.clone(),
-            plan: Some(plan),
-            disk_faults: Vec::new(),
-            estimate: 0,
-        }));
+        for plan in plans {
+            let task = Task::new(Supplier::Saved, plan.network.seed, self.state.shape.clone());
+            self.queue.push_back(Task {
+                level: Some(self.state.highest_level()),
+                plan: Some(plan),
+                ..task
+            });
+        }
         if self.queue.is_empty() {
             self.pool.saved = None;
         }
@@ -462,13 +500,10 @@ impl Schedule {
             return Vec::new();
         }
         let task = |plan| Task {
-            supplier: Supplier::Source(at),
             level: (is_reshaped && !self.request.policy.plans_runs).then_some(level),
-            seed,
-            bounds: bounds.clone(),
             plan: Some(plan),
-            disk_faults: Vec::new(),
-            estimate: 0,
+            may_share_cluster: is_reshaped && number > 0,
+            ..Task::new(Supplier::Source(at), seed, bounds.clone())
         };
         (source.plans)(&input).into_iter().map(task).collect()
     }
@@ -496,10 +531,17 @@ impl Schedule {
                 && at < self.state.highest_level()
                 && !self.request.has_long_runs;
             let has_no_effect = at > 0 && self.state.coverage().has_nothing_to_affect(level);
-            // The level of the harshest restart has the milder ones, too.
+            // The level of the harshest restart has the milder ones, too, and that of partitions has reordering.
             let is_restart = |level: &FaultLevel| matches!(level.own[..], [fault] if FaultName::RESTARTS.contains(&fault));
-            let is_milder = is_restart(level) && self.state.levels[at + 1..].iter().any(is_restart);
-            if spares_leader || has_no_effect || is_milder {
+            let higher = &self.state.levels[at + 1..];
+            let is_milder = is_restart(level) && higher.iter().any(is_restart)
+                || level.own == [FaultName::Reorder]
+                    && higher.iter().any(|level| level.own == [FaultName::Partition]);
+            // Each request to a set or a counter may spread to all nodes, and runs with faults test that, too.
+            let spares_object = self.request.sizes == Sizes::OneObject
+                && at == 0
+                && higher.iter().any(|level| !self.state.coverage().has_nothing_to_affect(level));
+            if spares_leader || has_no_effect || is_milder || spares_object {
                 1
             } else {
                 rounds
@@ -527,19 +569,11 @@ impl Schedule {
         if !self.request.policy.plans_runs || !self.request.runs.is_empty() {
             return None;
         }
-        Some(
-            match self
-                .state
-                .levels
-                .iter()
-                .filter(|level| hits_leaders(level))
-                .count()
-            {
-                _ if !self.state.shape.has_leader() => DEFAULT_TIME,
-                0 | 1 => LEADER_TIMES[0],
-                _ => LEADER_TIMES[1],
-            },
-        )
+        Some(if self.state.shape.has_leader() {
+            LEADER_TIME
+        } else {
+            DEFAULT_TIME
+        })
     }
 }
 

@@ -45,6 +45,12 @@ impl ScheduleRequest {
             .share(self.runs.iter().max().copied().unwrap_or(u64::MAX))
     }
 
+    /// How many of the first rounds its number of runs covers.
+    pub(super) fn first_rounds(&self) -> u64 {
+        let rounds = self.runs.iter().max();
+        rounds.map_or(FIRST_ROUNDS, |rounds| FIRST_ROUNDS.min(*rounds))
+    }
+
     /// Whether it permits the internal faults of a plan that an earlier search has saved.
     pub(super) fn permits(&self, plan: &Plan) -> bool {
         plan.faults.iter().all(|Fault { what, .. }| {
@@ -103,6 +109,13 @@ impl ScheduleRequest {
         self.shard == Shard::WHOLE
             && !matches!(self.sizes, Sizes::Fixed | Sizes::Servers)
             && !waits_for_timers
+    }
+
+    /// Whether runs may share a cluster. Those of a declared size do not, so that a seed alone repeats each.
+    pub(super) fn allows_chains(&self, shape: &Shape) -> bool {
+        self.policy.plans_runs
+            && !matches!(self.sizes, Sizes::Fixed | Sizes::Servers)
+            && shape.time == Time::Virtual
     }
 
     /// The round before which the runs of a level end, if their number is given.

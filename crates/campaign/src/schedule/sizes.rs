@@ -70,8 +70,8 @@ impl Sizes {
     /// The number of runs that a fault level needs to vary its workload.
     pub fn fewest_runs(self, shape: &Shape) -> u64 {
         match self {
-            Self::Groups | Self::FewGroups => STRATA / 2,
-            _ => fewest_runs(shape.groups),
+            Self::Groups | Self::FewGroups | Self::OneObject | Self::Stateless => STRATA / 2,
+            Self::Fixed | Self::Servers | Self::Contended => fewest_runs(shape.groups),
         }
     }
 

@@ -37,12 +37,12 @@ const FIRST_SHORT_RUNS_WITH_LEADER: u64 = 2;
 /// The length of the first idle period, which also shows what a longer one costs.
 const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
 
-/// The number of timers and messages for which the second one may last, and each later one.
+/// The number of timers and messages for which the second one lasts in a search of very few runs, and any other later one.
 const IDLE_EVENTS: u64 = 1_000;
 const LONG_IDLE_EVENTS: u64 = 10_000;
 
 /// What the runs at crash sites may cost in each of the first calls. Later calls have one run each.
-const FIRST_CRASHES_COST: u64 = 56_000;
+const FIRST_CRASHES_COST: u64 = 28_000;
 
 /// The same with a leader, whose first pass has many other sources, or with threads, which make starts and messages slow.
 const FIRST_SLOW_CRASHES_COST: u64 = 7_000;
@@ -67,7 +67,7 @@ pub(crate) struct PlanSource {
     pub(super) plans: fn(&SourceInput<'_>) -> Vec<Plan>,
 }
 
-/// All sources, in the order of a round: the cheap ones first.
+/// All sources, in the order of a round. Those that find the most for their cost have the earliest calls.
 #[rustfmt::skip]
 pub(crate) const SOURCES: &[PlanSource] = &[
     PlanSource {
@@ -78,35 +78,49 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: short_scenarios,
     },
     PlanSource {
-        name: "contention", kind: Reshaped, first_calls: [0, 1, 0, 0], weight: 50,
+        name: "contention", kind: Reshaped, first_calls: [1, 0, 0, 0], weight: 50,
         effect: "There are no faults, and clients hardly pause.",
         needs: "transactions with a leader",
         applies: |input| input.bounds.has_leader() && input.bounds.has_transactions(),
         plans: |input| input.reshape(|plan, bounds, _| condense(plan, bounds)),
     },
     PlanSource {
-        name: "slow writer", kind: Race, first_calls: [0, 1, 0, 0], weight: 10,
+        name: "slow writer", kind: Race, first_calls: [1, 0, 0, 0], weight: 10,
         effect: "One writer's messages to the services stall, so that others meet its writes half done.",
         needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
         applies: |input| input.features.uses_services,
         plans: |input| input.directed(directed::slow_writer),
     },
     PlanSource {
-        name: "bursts", kind: Race, first_calls: [0, 1, 0, 1], weight: 20,
+        name: "bursts", kind: Race, first_calls: [1, 0, 0, 0], weight: 20,
         effect: "All clients use one key at one node, which shows a missing lock.",
         needs: "several threads and clients, a machine with virtual time, neither `--time real` nor `--rate`",
         applies: |input| input.features.has_threads,
         plans: |input| input.directed(directed::bursts),
     },
     PlanSource {
-        name: "unusual values", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
+        name: "isolated reads", kind: Directed, first_calls: [1, 0, 0, 0], weight: 2,
+        effect: "Each node in turn is isolated. Reads come to it, and to the others while one of them takes over.",
+        needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
+        applies: |_| true,
+        plans: isolated_reads,
+    },
+    PlanSource {
+        name: "leader schedule", kind: Reshaped, first_calls: [1, 4, 0, 4], weight: 120,
+        effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
+        needs: "registers with a leader, at least three nodes, `partition` and `pause`",
+        applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions(),
+        plans: |input| input.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, input.seed, random)),
+    },
+    PlanSource {
+        name: "unusual values", kind: Directed, first_calls: [0, 0, 1, 0], weight: 1,
         effect: "Each value gets its own key, which shows a lost `0` or `false`. Each optional request is sent. In a second run, all nodes then restart.",
         needs: "values that `--leave-out` does not exclude",
         applies: |_| true,
         plans: unusual_values,
     },
     PlanSource {
-        name: "piled-up input", kind: Directed, first_calls: [0, 1, 0, 0], weight: 1,
+        name: "piled-up input", kind: Directed, first_calls: [0, 0, 1, 0], weight: 1,
         effect: "More than 4 KB of requests wait for one node at once.",
         needs: "runs of at least the usual size, no `--rate`",
         applies: |input| !input.bounds.is_restricted(),
@@ -134,7 +148,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: actions,
     },
     PlanSource {
-        name: "restarts", kind: Directed, first_calls: [0, 1, 0, 0], weight: 25,
+        name: "restarts", kind: Directed, first_calls: [1, 0, 0, 0], weight: 25,
         effect: "Single nodes, and then all nodes, restart quickly after a run without other faults.",
         needs: "`stop`, `crash` or `power-loss`, virtual time",
         applies: |_| true,
@@ -146,13 +160,6 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         needs: "registers with a leader, `reorder` and `partition`, virtual time",
         applies: |input| input.bounds.time == Time::Virtual,
         plans: |input| input.directed(|bounds, seed| overtaken_messages(bounds, seed, &input.subject.message_types())),
-    },
-    PlanSource {
-        name: "leader schedule", kind: Reshaped, first_calls: [0, 0, 1, 1], weight: 120,
-        effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
-        needs: "registers with a leader, at least three nodes, `partition` and `pause`",
-        applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions(),
-        plans: |input| input.reshape(|plan, bounds, random| schedule_leaders(plan, bounds, input.seed, random)),
     },
     PlanSource {
         name: "held messages", kind: Reshaped, first_calls: [0, 0, 1, 0], weight: 40,
@@ -169,7 +176,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: |input| input.reshape(delay_retries),
     },
     PlanSource {
-        name: "late minority", kind: Reshaped, first_calls: [0, 0, 1, 1], weight: 30,
+        name: "late minority", kind: Reshaped, first_calls: [0, 0, 1, 0], weight: 30,
         effect: "All nodes go down, a majority returns long before the rest, and further faults follow.",
         needs: "a leader, `stop`, `crash` or `power-loss`, at least three nodes, virtual time",
         applies: |input| input.bounds.time == Time::Virtual && input.bounds.has_leader(),
@@ -190,21 +197,14 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: |input| input.reshape(|plan, _, random| replace_disk(plan, random)),
     },
     PlanSource {
-        name: "crash sites", kind: Aimed, first_calls: [0, 0, 1, 3], weight: 50,
+        name: "crash sites", kind: Aimed, first_calls: [0, 1, 0, 1], weight: 50,
         effect: "Nodes crash at the distinct file operations of earlier runs, or these fail, until none is left.",
         needs: "`crash`, `power-loss` or `disk-error`, virtual time",
         applies: |_| true,
         plans: crash_sites,
     },
     PlanSource {
-        name: "isolated reads", kind: Directed, first_calls: [0, 0, 1, 0], weight: 2,
-        effect: "Each node in turn is isolated. Reads come to it, and to the others while one of them takes over.",
-        needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
-        applies: |_| true,
-        plans: isolated_reads,
-    },
-    PlanSource {
-        name: "idle periods", kind: Idle, first_calls: [0, 1, 1, 1], weight: 1,
+        name: "idle periods", kind: Idle, first_calls: [0, 1, 1, 0], weight: 1,
         effect: "The nodes get no request for a long time, so that slow timers fire.",
         needs: "virtual time; only a program's first such dialect",
         applies: |input| !input.request.follows_virtual_dialect,
@@ -222,12 +222,7 @@ fn short_scenarios(input: &SourceInput<'_>) -> Vec<Plan> {
         return Vec::new();
     };
     let first_calls = SHORT_CALLS_PER_ROUND * FIRST_ROUNDS;
-    let rounds = input
-        .request
-        .runs
-        .iter()
-        .max()
-        .map_or(FIRST_ROUNDS, |rounds| FIRST_ROUNDS.min(*rounds));
+    let rounds = input.request.first_rounds();
     let without_upgrades = if input.bounds.has_leader() {
         FIRST_SHORT_RUNS_WITH_LEADER
     } else {
@@ -313,13 +308,12 @@ fn idle_period(input: &SourceInput<'_>) -> Vec<Plan> {
             .times(factor.max(1))
             .min(input.capabilities.max_idle_period)
     };
-    let (length, previous) = match input.number {
-        0 => (MIN_IDLE_PERIOD, None),
-        1 => (lasting(IDLE_EVENTS), Some(MIN_IDLE_PERIOD)),
-        2 => (lasting(LONG_IDLE_EVENTS), Some(lasting(IDLE_EVENTS))),
-        _ => (lasting(LONG_IDLE_EVENTS), None),
+    let length = match input.number {
+        0 => MIN_IDLE_PERIOD,
+        1 if input.request.first_rounds() < FIRST_ROUNDS => lasting(IDLE_EVENTS),
+        _ => lasting(LONG_IDLE_EVENTS),
     };
-    if previous == Some(length) {
+    if input.number == 1 && length == MIN_IDLE_PERIOD {
         return Vec::new();
     }
     input.directed(|bounds, seed| directed::idle_period(bounds, seed, length))
