@@ -206,7 +206,7 @@ impl<'a, S: Subject> Plans<'a, S> {
         let unreached = campaign.unreached_levels();
         if !unreached.is_empty() && !campaign.rule.interrupt.is_raised() {
             let detail = format!(
-                "--for has left no time for a run with {}; raise it",
+                "--for has left no time for a run at these: {}; raise it",
                 unreached.join(", ")
             );
             checked

@@ -50,7 +50,7 @@ pub(crate) fn follow(page: &str, commands: usize) -> PathBuf {
 }
 
 fn run_step(folder: &Path, command: &str) -> CommandOutput {
-    let mut command = command.trim().replace("--for 1m", "--runs 2");
+    let mut command = command.trim().replace("--for 1m", "--runs 8");
     // Otherwise a busy machine shrinks less, and prints other steps.
     if command.contains("--seed") && !command.contains("--shrink-for") {
         command += " --shrink-for 10m";

@@ -240,8 +240,8 @@ fn how_many_runs_and_nodes_there_are_is_reported() {
         let claimed = ["check", "--bin", &bin, "--seed", "1", "--claim", "eventual"];
         let brief = [
             "--verbose",
-            "--for",
-            "1s",
+            "--runs",
+            "2",
             "--leave-out",
             "all",
             "--ops",

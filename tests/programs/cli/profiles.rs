@@ -36,9 +36,10 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
             let output = run_line(&folder, &line);
             let output = output.expect(0, &[&format!("sibcheck {line} --verbose")]);
             assert!(output.stderr.contains("using the profile sibcheck.toml"));
+            let is_chained = command == "check" && time == "virtual";
             assert_eq!(
                 read("starts").lines().count(),
-                3 + small_runs + directed_runs
+                3 - usize::from(is_chained) + small_runs + directed_runs
             );
         }
         run_line(

@@ -229,10 +229,9 @@ fn a_check_that_the_limit_ends_before_its_first_runs_is_unknown() {
     let Some(folder) = races_and_crashes_project("deadline") else {
         return;
     };
-    // Without the limit, each of these would wait for its node for an hour, and fail.
+    // Without the limit, the second check would wait for its node for an hour.
     let check = "sibcheck check --bin 'sleep 3600' --startup-timeout 1h --seed 1";
-    run_script(&folder, &format!("{check} --for 200ms"))
-        .expect(3, &["UNKNOWN", "during its probes"]);
+    run_script(&folder, &format!("{check} --for 0s")).expect(3, &["UNKNOWN", "during its probes"]);
     let declared = "--dialect echo --nodes 1 --node-names n1 --time lockstep --faults none --leave-out all --ops 10 --runs 1";
     run_script(&folder, &format!("{check} {declared} --for 3s")).expect(3, &["UNKNOWN", "--for"]);
 }

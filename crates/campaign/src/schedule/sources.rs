@@ -44,6 +44,9 @@ const LONG_IDLE_EVENTS: u64 = 10_000;
 /// What the runs at crash sites may cost in each of the first calls. Later calls have one run each.
 const FIRST_CRASHES_COST: u64 = 28_000;
 
+/// The same for a lone node, whose other runs are cheap and whose files are its only copy of the data.
+const FIRST_LONE_CRASHES_COST: u64 = 56_000;
+
 /// The same with a leader, whose first pass has many other sources, or with threads, which make starts and messages slow.
 const FIRST_SLOW_CRASHES_COST: u64 = 7_000;
 
@@ -270,6 +273,7 @@ fn crash_sites(input: &SourceInput<'_>) -> Vec<Plan> {
     let is_slow = input.bounds.has_leader() || input.features.has_threads;
     let budget = match (input.is_first_call, is_slow) {
         (false, _) => 0,
+        (true, false) if input.bounds.nodes == 1 => FIRST_LONE_CRASHES_COST,
         (true, false) => FIRST_CRASHES_COST,
         (true, true) => FIRST_SLOW_CRASHES_COST,
     };
