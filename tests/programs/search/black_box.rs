@@ -141,7 +141,7 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
     ];
     for_each_parallel(&cases, |(store, claim)| {
         let bin = served(store);
-        let options = "--nodes 5 --dialect dvv --seed 1 --faults none --for 1s --leave-out all";
+        let options = "--nodes 5 --dialect dvv --seed 1 --faults none --runs 1 --leave-out all";
         let words = ["check", "--bin", &bin].into_iter();
         let words: Vec<&str> = words.chain(options.split(' ')).collect();
         let folder = empty_folder(&format!("blind-check-{}", store.replace(':', "-")));
@@ -234,6 +234,32 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
             // About one run in a hundred shows `stale-acks`.
             let options = "--runs 300 --ops 100 --dialect lin-kv --faults partition,pause,reorder";
             fuzz(&format!("no-op-{bug}"), &node, options).expect(*code, &[verdict]);
+        });
+    }
+}
+
+#[test]
+fn leader_schedules_steer_a_raft_that_syncs() {
+    if have("python3") {
+        for_each_parallel(&[("old-terms", 1), ("lost-vote", 3)], |(bug, seed)| {
+            let node = format!("python3 -S {ROOT}/examples/nodes/python/raft_mistakes.py {bug}");
+            let options = format!(
+                "--dialect lin-kv --nodes 3 --leave-out all --faults reorder,partition,pause,crash --all-faults-at-once \
+                 --ops 100 --runs 1 --seed {seed} --shrink-for 0s --format json"
+            );
+            let words = ["check", "--bin", &node].into_iter();
+            let mut words: Vec<&str> = words.chain(options.split(' ')).collect();
+            words.extend([
+                "--skip-source",
+                "short scenarios",
+                "--skip-source",
+                "isolated reads",
+            ]);
+            let output = run_args(&empty_folder(&format!("steered-{bug}")), &words).expect(1, &[]);
+            let report: serde_json::Value = serde_json::from_str(&output.stdout).unwrap();
+            let mut work = report["work"].as_array().unwrap().iter();
+            let finder = work.find(|work| work["failures"] == 1).unwrap();
+            assert_eq!(finder["name"], "leader schedule");
         });
     }
 }

@@ -172,6 +172,21 @@ const INSTANT: Nanos = Nanos(2);
 /// For a program, that phase is this part of a message's delay instead. Its nodes read one after the other, and each takes time.
 const INSTANTS_PER_LATENCY: u64 = 32;
 
+/// How the elections of one repetition are steered.
+#[derive(Clone, Copy)]
+struct Steering {
+    /// Whether all nodes are cut off before a forced election.
+    isolates: bool,
+    /// The time in which the chosen node becomes a candidate.
+    to_stand: Nanos,
+    /// How long it then reaches all nodes.
+    grace: Nanos,
+    /// Whether voters restart during a split vote.
+    restarts: bool,
+    /// A further fault of the network.
+    extra: Option<FaultName>,
+}
+
 /// The faults and clients of a plan, up to some time.
 struct LeaderScript {
     nodes: u32,
@@ -262,6 +277,56 @@ impl LeaderScript {
         } else {
             self.pass(grace + self.instant, &[], |from, _| rest.contains(&from));
         }
+    }
+
+    /// Adds a phase. The nodes are given in an order that begins with the recurring leader.
+    fn play(&mut self, phase: &LeaderPhase, from_recurring: &[u32], steering: Steering) {
+        let &LeaderPhase(leader, election, reach, requests, length) = phase;
+        let mut order = from_recurring.to_vec();
+        if leader == Leader::Other {
+            order.reverse();
+        }
+        if election == Election::Forced && steering.isolates {
+            self.pass(self.recovery.times(2), &[], |_, _| true);
+        }
+        match election {
+            Election::Free => {}
+            Election::Forced => {
+                self.force_election(&order, reach, steering.to_stand, steering.grace);
+            }
+            Election::SplitVote => self.split_vote(&order, steering.restarts),
+        }
+        let length = match length {
+            0 => self
+                .latency
+                .times(self.choices.between(Purpose::Faults, 3, 10)),
+            _ => self.recovery.times(length),
+        };
+        let leaders = &order[..=usize::from(election == Election::SplitVote)];
+        for &node in leaders {
+            self.request(requests, node, Nanos(length.0 / 5));
+        }
+        match steering.extra {
+            // A bare majority would seldom complete an election.
+            Some(FaultName::Reorder) if election != Election::Free => {
+                self.add(FaultKind::Reorder, length);
+            }
+            Some(FaultName::Duplicate) => {
+                let probability_ppm = FAULTY_PPM;
+                self.add(FaultKind::Duplication { probability_ppm }, length);
+            }
+            _ => {}
+        }
+        let minority = (order.len() - 1) / 2;
+        let paused = &order[match reach {
+            Reach::Minority => minority,
+            Reach::Majority => order.len() - minority,
+            Reach::All => order.len(),
+        }..];
+        // Held messages of paused nodes can still arrive.
+        self.pass(length, paused, |from, to| {
+            paused.contains(&to) || leaders.contains(&from) && leaders.contains(&to)
+        });
     }
 
     /// Lets the first two nodes become candidates in the same term. With `restarts`, voters crash between the two requests.
@@ -356,66 +421,30 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
         hold(&mut plan.network, plan.nodes, late_ns, ppm);
     }
     let recurring = shuffled(plan.nodes, &mut script.choices)[0];
-    let minority = (plan.nodes as usize - 1) / 2;
     for repetition in 0..MAX_PHASES.div_ceil(pattern.phases.len()) {
         if script.steps.is_empty() {
             break;
         }
         let mut from_recurring = shuffled(plan.nodes, &mut script.choices);
         from_recurring.sort_by_key(|node| *node != recurring);
-        let hurried = pattern.hurried.filter(|_| repetition % 2 == 1);
-        let (phases, isolates, grace, to_stand) = match hurried {
-            Some(phases) => (phases, false, 0, recovery),
-            None => (pattern.phases, isolates, grace, recovery.times(2)),
+        let mut steering = Steering {
+            isolates,
+            to_stand: recovery.times(2),
+            grace: latency.times(grace),
+            restarts: allows(FaultName::Crash) && repetition % RESTART_PERIOD == 0,
+            extra,
         };
-        for &LeaderPhase(leader, election, reach, requests, length) in phases {
-            let mut order = from_recurring.clone();
-            if leader == Leader::Other {
-                order.reverse();
-            }
-            if election == Election::Forced && isolates {
-                script.pass(recovery.times(2), &[], |_, _| true);
-            }
-            match election {
-                Election::Free => {}
-                Election::Forced => {
-                    script.force_election(&order, reach, to_stand, script.latency.times(grace));
-                }
-                Election::SplitVote => {
-                    let restarts = allows(FaultName::Crash) && repetition % RESTART_PERIOD == 0;
-                    script.split_vote(&order, restarts);
-                }
-            }
-            let length = match length {
-                0 => script
-                    .latency
-                    .times(script.choices.between(Purpose::Faults, 3, 10)),
-                _ => recovery.times(length),
-            };
-            let leaders = &order[..=usize::from(election == Election::SplitVote)];
-            for &node in leaders {
-                script.request(requests, node, Nanos(length.0 / 5));
-            }
-            match extra {
-                // A bare majority would seldom complete an election.
-                Some(FaultName::Reorder) if election != Election::Free => {
-                    script.add(FaultKind::Reorder, length);
-                }
-                Some(FaultName::Duplicate) => {
-                    let probability_ppm = FAULTY_PPM;
-                    script.add(FaultKind::Duplication { probability_ppm }, length);
-                }
-                _ => {}
-            }
-            let paused = &order[match reach {
-                Reach::Minority => minority,
-                Reach::Majority => order.len() - minority,
-                Reach::All => order.len(),
-            }..];
-            // Held messages of paused nodes can still arrive.
-            script.pass(length, paused, |from, to| {
-                paused.contains(&to) || leaders.contains(&from) && leaders.contains(&to)
-            });
+        let mut phases = pattern.phases;
+        if let Some(hurried) = pattern.hurried
+            && repetition % 2 == 1
+        {
+            phases = hurried;
+            steering.isolates = false;
+            steering.to_stand = recovery;
+            steering.grace = Nanos::ZERO;
+        }
+        for phase in phases {
+            script.play(phase, &from_recurring, steering);
         }
     }
     while plan.keys.len() < script.keys as usize {
