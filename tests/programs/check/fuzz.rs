@@ -51,6 +51,17 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 }
 
 #[test]
+#[ignore = "long; quick: fuzz::the_plan_pool_does_not_use_up_the_runs"]
+fn correct_stores_pass_an_open_search() {
+    let folder = empty_folder("fuzz-correct");
+    let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
+    let output = run_words(&folder, &format!("fuzz {stores} --seed 1 --runs 384"))
+        .expect(0, &["raft: VALID", "findings 0"]);
+    let complete = output.stdout.matches(", 384 runs ").count();
+    assert_eq!(complete, 4, "{output:?}");
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn paths_need_not_be_unicode() {
     use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
