@@ -107,7 +107,7 @@ fn work_times(machine: &Machine, plan: &Plan) -> WorkTimes {
     let mut times = WorkTimes::default();
     times.busy_period = MAX_BUSY_PERIOD
         .0
-        .min(plan.timeout_ns.0 / BUSY_PERIODS_PER_TIMEOUT)
+        .min(plan.shortest_timeout().0 / BUSY_PERIODS_PER_TIMEOUT)
         .min(plan.settle_ns.0 / BUSY_PERIODS_TO_SETTLE);
     times.sync = times.busy_period * SYNC_PERCENTS[sync] / 100;
     times.write = times.busy_period * WRITE_PERCENTS[write] / 100;

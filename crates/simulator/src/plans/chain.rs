@@ -80,6 +80,8 @@ impl Plan {
 
     /// Adds a part that begins at this time. Returns `None` if there is no room for its keys.
     fn append(&mut self, part: Self, begin: Nanos) -> Option<()> {
+        // A cluster has one speed, and a slow disk reveals more races than a fast one.
+        self.slow_down_to(&part);
         let mut keys = Vec::new();
         for _ in &part.keys {
             keys.push(if self.has_keys() { self.add_key()? } else { 0 });
@@ -120,6 +122,12 @@ impl Plan {
             links: part.network.links,
         });
         Some(())
+    }
+
+    /// The shortest timeout of its clients, in any part.
+    pub fn shortest_timeout(&self) -> Nanos {
+        let later = self.parts.iter().map(|part| part.timeout_ns);
+        later.fold(self.timeout_ns, Nanos::min)
     }
 
     /// The longest time that a message between two nodes can take, in any part.
@@ -197,6 +205,16 @@ mod tests {
             chain.write(&mut text).unwrap();
             let read = Plan::read(str::from_utf8(&text).unwrap()).unwrap();
             assert_eq!((read.parts.len(), read.parts), (2, chain.parts));
+        }
+    }
+
+    #[test]
+    fn a_chain_is_as_slow_as_its_slowest_part() {
+        for seed in 0..20 {
+            let plans = plans(&Dialect::Dvv, &[Crash], seed);
+            let slowness = |plan: &Plan| Setup::default().machine().slowness(plan);
+            let slowest = [0, 1, 2].map(|call| plans.iter().map(|plan| slowness(plan)[call]).max());
+            assert_eq!(slowness(&Plan::chain(&plans).unwrap()).map(Some), slowest);
         }
     }
 

@@ -86,6 +86,15 @@ impl Plan {
         self.network.seed = self.network.seed & OTHER_BITS | SLOWNESS << (u64::BITS - SPEED_BITS);
     }
 
+    /// Makes the syncs, the writes and the sends of its nodes at least as slow as those of another plan.
+    pub(super) fn slow_down_to(&mut self, other: &Self) {
+        for shift in [4, 2, 0] {
+            let bits = 3 << (u64::BITS - SPEED_BITS + shift);
+            let slowest = (self.network.seed & bits).max(other.network.seed & bits);
+            self.network.seed = self.network.seed & !bits | slowest;
+        }
+    }
+
     /// A seed with which the work of its nodes takes no time, if it can take any.
     pub(super) fn seed_for_instant_work(&self) -> Option<u64> {
         (self.program.is_some() && self.time == Time::Virtual)
