@@ -5,6 +5,8 @@ The bugs are the planted ones, served as programs, and the mistakes of the examp
 finds first is checked again without that source, which shows whether the bug needs it. Seconds are those of one job.
 """
 
+from __future__ import annotations
+
 import argparse
 import json
 import os
