@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 
 use crate::support::{have, run_script, storage_project};
 
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const REGISTER: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --seed 1";
 const IDS: &str = "--dialect unique-ids --nodes 1 --faults none --ops 30 --seed 1";
 
@@ -186,6 +187,20 @@ fn a_node_that_ignores_requests_and_still_responds_is_not_restarted_for_each_dia
         runs_of(&serde_json::from_str(&output.stdout).unwrap(), "probes")
     });
     assert!(named > 0 && detected <= named + 8, "{named}, {detected}");
+}
+
+#[test]
+fn reordering_keeps_its_runs_if_partitions_have_nothing_to_affect() {
+    let Some(folder) = races_and_crashes_project("services") else {
+        return;
+    };
+    let node = format!("{ROOT}/examples/nodes/python/txn_list_append.py");
+    let command =
+        format!("sibcheck check --bin 'python3 -SB {node}' --dialect txn-list-append --seed 1");
+    let passed = report(&folder, &command, 0);
+    let planned = |level: usize| passed["stores"][0]["program"]["rungs"][level]["planned"].as_u64();
+    assert!(planned(1) >= Some(4), "{passed}");
+    assert_eq!(planned(2), Some(1), "{passed}");
 }
 
 #[test]

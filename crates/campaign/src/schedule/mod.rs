@@ -531,17 +531,25 @@ impl Schedule {
                 && at < self.state.highest_level()
                 && !self.request.has_long_runs;
             let has_no_effect = at > 0 && self.state.coverage().has_nothing_to_affect(level);
+            let is_above = |fault| {
+                self.state.levels[at + 1..].iter().any(|higher| {
+                    higher.own == [fault] && !self.state.coverage().has_nothing_to_affect(higher)
+                })
+            };
             // The level of the harshest restart has the milder ones, too, and that of partitions has reordering.
-            let is_restart = |level: &FaultLevel| matches!(level.own[..], [fault] if FaultName::RESTARTS.contains(&fault));
-            let higher = &self.state.levels[at + 1..];
-            let is_milder = is_restart(level) && higher.iter().any(is_restart)
-                || level.own == [FaultName::Reorder]
-                    && higher.iter().any(|level| level.own == [FaultName::Partition]);
-            // Each request to a set or a counter may spread to all nodes, and runs with faults test that, too.
-            let spares_object = self.request.sizes == Sizes::OneObject
-                && at == 0
-                && higher.iter().any(|level| !self.state.coverage().has_nothing_to_affect(level));
-            if spares_leader || has_no_effect || is_milder || spares_object {
+            let is_covered = match level.own[..] {
+                [FaultName::Reorder] => is_above(FaultName::Partition),
+                [fault] if FaultName::RESTARTS.contains(&fault) => {
+                    FaultName::RESTARTS.into_iter().any(is_above)
+                }
+                // Each request to a set or a counter may spread to all nodes, and runs with partitions test that, too.
+                _ => {
+                    at == 0
+                        && self.request.sizes == Sizes::OneObject
+                        && is_above(FaultName::Partition)
+                }
+            };
+            if spares_leader || has_no_effect || is_covered {
                 1
             } else {
                 rounds
