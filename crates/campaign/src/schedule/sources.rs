@@ -109,7 +109,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: isolated_reads,
     },
     PlanSource {
-        name: "leader schedule", kind: Reshaped, first_calls: [1, 4, 0, 4], weight: 120,
+        name: "leader schedule", kind: Reshaped, first_calls: [5, 0, 0, 4], weight: 120,
         effect: "Faults choose each leader, to stage cases such as figure 8 of the Raft paper.",
         needs: "registers with a leader, at least three nodes, `partition` and `pause`",
         applies: |input| input.bounds.has_leader() && !input.bounds.has_transactions(),
