@@ -112,24 +112,39 @@ fn describe(task: &Mutex<String>) -> String {
     text
 }
 
+/// Tells from the count of [`ClusterStatus::loop_steps`] whether a busy loop has gone on for long.
+#[derive(Default)]
+struct BusyLoop {
+    steps: u64,
+    /// The times of the first and the latest step of the current loop.
+    began: Duration,
+    last_step: Duration,
+}
+
+impl BusyLoop {
+    /// Takes the count at a time, and returns whether a loop counts as observed.
+    fn observe(&mut self, now: Duration, steps: u64) -> bool {
+        if now.saturating_sub(self.last_step) > MAX_LOOP_GAP {
+            self.began = now;
+        }
+        if steps != self.steps {
+            (self.steps, self.last_step) = (steps, now);
+        }
+        now.saturating_sub(self.began) >= MIN_LOOP_TIME
+    }
+}
+
 /// Shows the newest task: all the time in a terminal, and elsewhere after each silence.
 fn report_forever() {
     let watch = *BEGAN;
     let mut next_hint = Duration::ZERO;
-    let mut steps = 0;
-    let mut first_step = watch;
-    let mut last_step = watch;
+    let mut busy_loop = BusyLoop::default();
     loop {
         thread::sleep(POLL_INTERVAL);
-        if last_step.elapsed() > MAX_LOOP_GAP {
-            first_step = Stopwatch::start();
-        }
-        if steps != ClusterStatus::loop_steps() {
-            (steps, last_step) = (ClusterStatus::loop_steps(), Stopwatch::start());
-        }
+        let is_looping = busy_loop.observe(watch.elapsed(), ClusterStatus::loop_steps());
         let clusters = ClusterStatus::all();
         if watch.elapsed() >= next_hint
-            && first_step.elapsed() >= MIN_LOOP_TIME
+            && is_looping
             && clusters.iter().any(ClusterStatus::may_be_spinning)
         {
             // Ever more rarely, since the user may prefer to wait.
@@ -194,5 +209,24 @@ impl RunCounter {
         {
             expect_end(each.saturating_mul(clamp(total.saturating_sub(done))));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_unbroken_loop_is_observed() {
+        let first_observed = |is_spinning: fn(u64) -> bool| {
+            let (mut busy_loop, mut steps) = (BusyLoop::default(), 0);
+            (0..60).find(|second| {
+                steps += u64::from(is_spinning(*second));
+                busy_loop.observe(Duration::from_secs(*second), steps)
+            })
+        };
+        assert_eq!(first_observed(|second| second >= 10), Some(16));
+        assert_eq!(first_observed(|second| second % 6 < 3), None);
+        assert_eq!(first_observed(|_| false), None);
     }
 }

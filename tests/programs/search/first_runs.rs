@@ -255,15 +255,6 @@ fn the_startup_timeout_also_applies_to_a_virtual_clock() {
 }
 
 #[test]
-fn real_time_is_suggested_for_a_program_that_spins() {
-    let Some(folder) = first_runs_project("spins") else {
-        return;
-    };
-    let line = "check --bin 'python3 -S node.py Spins' --seed 1 --dialect echo --time virtual --startup-timeout 60s";
-    interrupt_after(&folder, line, "busy loops, use --time real");
-}
-
-#[test]
 fn a_clean_stop_is_not_cut_short_by_the_starts_of_other_runs() {
     let Some(folder) = first_runs_project("stop") else {
         return;
