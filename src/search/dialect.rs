@@ -99,18 +99,6 @@ impl<'a> DialectSearch<'a> {
         progress
     }
 
-    /// Whether the user's time has ended it without a finding, and before each fault level has had a run.
-    pub(super) fn was_cut_short(&self) -> bool {
-        self.results.is_empty()
-            && self.engine.groups.is_empty()
-            && !self.engine.target.campaign.unreached_levels().is_empty()
-    }
-
-    /// Whether it has run kept cases, whose results the report needs.
-    pub(super) const fn has_kept_cases(&self) -> bool {
-        !self.engine.kept.is_empty()
-    }
-
     /// Runs for a while. `refuted` has the guesses that findings in any dialect need.
     pub(super) fn advance(&mut self, refuted: &mut Vec<Guarantee>) -> Result<(), Failure> {
         self.withdraw(refuted)?;

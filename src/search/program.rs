@@ -278,13 +278,6 @@ impl<'a> ProgramSearch<'a> {
         let mut own = Results::default();
         own.report.subjects.append(&mut self.small_findings);
         if job.policy().plans_runs {
-            // A dialect that had too little time counts as one that had none, if another has tested shared state.
-            let has_verdict = |target: &DialectSearch<'_>| {
-                !target.was_cut_short() && target.dialect.dialect.has_shared_state()
-            };
-            if targets.iter().any(has_verdict) {
-                targets.retain(|target| !target.was_cut_short() || target.has_kept_cases());
-            }
             // Results come in the order of the dialects, but one that ends the check comes last.
             targets.order_by_key(|target| {
                 let is_last = job.shard == Shard::WHOLE && target.progress().has_certain_finding;
