@@ -124,8 +124,8 @@ impl<'a> ProgramSearch<'a> {
             Some(limit) if rule.is_over() && rule.interrupt.signal().is_none() => Err(Failure {
                 exit: Exit::Inconclusive,
                 message: format!(
-                    "the verdict is UNKNOWN: --for {} has ended the check during its probes, and all runs at its fault \
-                     levels are left; raise --for, or write a profile with `sibcheck init`, which saves most probes",
+                    "the verdict is UNKNOWN: --for {} ended the check during its probes, so no fault level was tested; \
+                     raise --for, or write a profile with `sibcheck init` to skip most probes",
                     durations::format(limit)
                 ),
             }),
