@@ -268,7 +268,7 @@ fn the_first_of_both_limits_counts() {
         touch(folder, "fixed");
         let line = format!("check {} --seed 1", subject.correct);
         run_line(folder, &format!("{line} --runs 21 --for 1h")).expect(0, &["--runs 21"]);
-        let output = run_line(folder, &format!("{line} --runs 100000000 --for 1ms"));
+        let output = run_line(folder, &format!("{line} --runs 100000000 --for 0s"));
         // Only a store in this process always gets the runs that a verdict needs.
         output.expect(if subject.name == "store" { 0 } else { 3 }, &[]);
     });
