@@ -29,8 +29,12 @@ pub(super) struct TaskResult<S: Subject> {
 }
 
 impl<S: Subject> TaskResult<S> {
-    const fn is_failure(&self) -> bool {
-        matches!(&self.result, Ok(Some(summary)) if summary.failure.is_some())
+    /// Its run, if that has failed.
+    const fn failure(&self) -> Option<&ObservedRun> {
+        match &self.result {
+            Ok(Some(summary)) => summary.failure.as_ref(),
+            Ok(None) | Err(_) => None,
+        }
     }
 }
 
@@ -79,13 +83,19 @@ impl<S: Subject> Executor<'_, S> {
         whole.later_parts = parts[1..].to_vec();
         whole.estimate = parts.iter().map(|part| part.estimate).sum();
         let chain = self.execute_once(whole, number);
-        let has_failed = match &chain.result {
-            Ok(Some(summary)) if summary.failure.is_some() => true,
-            Ok(Some(RunSummary { is_valid: true, .. })) | Err(_) => return vec![chain],
-            Ok(_) => false,
-        };
+        if let Ok(Some(RunSummary {
+            is_valid: true,
+            failure: None,
+            ..
+        }))
+        | Err(_) = chain.result
+        {
+            return vec![chain];
+        }
         let mut results = self.execute_each(parts, true);
-        if has_failed && !results.iter().any(TaskResult::is_failure) {
+        // A violation is graver than any other failure, and that is graver than none.
+        let gravity = |result: &TaskResult<S>| result.failure().map(ObservedRun::is_violation);
+        if results.iter().all(|part| gravity(part) < gravity(&chain)) {
             // The failure needs the earlier parts. It comes first, since the time may have cut the other runs short.
             results.insert(0, chain);
         } else {
@@ -100,7 +110,7 @@ impl<S: Subject> Executor<'_, S> {
         for part in parts {
             let result = results.push_mut(self.execute_once(part, self.subject.next_run()));
             result.was_split = was_split;
-            if result.is_failure() || result.result.is_err() {
+            if result.failure().is_some() || result.result.is_err() {
                 break;
             }
         }
