@@ -22,6 +22,9 @@ const MAX_DATE: u64 = 7_258_118_399;
 const SPEED_BITS: u32 = 6;
 const OTHER_BITS: u64 = u64::MAX >> SPEED_BITS;
 
+/// Where the two bits for the syncs, the file writes and the local sends are in the seed.
+const SPEED_SHIFTS: [u32; 3] = [62, 60, 58];
+
 /// What a program's nodes see of their machine, apart from the plan. The default is that of a new plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -74,8 +77,7 @@ impl Machine {
         if self.instant_work {
             return [0; 3];
         }
-        let bits = plan.network.seed >> (u64::BITS - SPEED_BITS);
-        [4, 2, 0].map(|shift| (bits >> shift & 3) as usize)
+        SPEED_SHIFTS.map(|shift| (plan.network.seed >> shift & 3) as usize)
     }
 }
 
@@ -88,8 +90,8 @@ impl Plan {
 
     /// Makes the syncs, the writes and the sends of its nodes at least as slow as those of another plan.
     pub(super) fn slow_down_to(&mut self, other: &Self) {
-        for shift in [4, 2, 0] {
-            let bits = 3 << (u64::BITS - SPEED_BITS + shift);
+        for shift in SPEED_SHIFTS {
+            let bits = 3 << shift;
             let slowest = (self.network.seed & bits).max(other.network.seed & bits);
             self.network.seed = self.network.seed & !bits | slowest;
         }
