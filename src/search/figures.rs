@@ -21,12 +21,14 @@ use crate::{
     subjects::program::{SelectedProgram, has_fallen_back, omitted_faults},
 };
 
-/// Adds the dialects of a program that have no result to its last one. `begun` names those that have had runs.
+/// Adds the dialects of a program that have no result to its last one. `begun` names those that have had runs. If the
+/// user's time has ended a check, a selected dialect without a result leaves its verdict unknown.
 pub(super) fn list_other_dialects(
     results: &mut [SubjectResult],
     probes: &Probes,
     begun: &[String],
     were_selected: impl Fn(&NamedDialect) -> bool,
+    has_deadline: bool,
 ) {
     let mut dialects: Vec<_> = probes.supported_dialects.iter().collect();
     for figures in results.iter().flat_map(|checked| &checked.program) {
@@ -36,6 +38,7 @@ pub(super) fn list_other_dialects(
     let Some(SubjectResult {
         program: Some(figures),
         basis,
+        proof,
         ..
     }) = results.last_mut()
     else {
@@ -57,6 +60,13 @@ pub(super) fn list_other_dialects(
     let mut unchecked = Vec::new();
     for named in dialects {
         let dialect = &named.dialect;
+        if has_deadline && proof.is_none() && were_selected(named) {
+            let why = "--for has left no time for its first runs; raise it";
+            basis
+                .unproven
+                .push(RowState::NotTested.row(format!("dialect {dialect}"), why));
+            continue;
+        }
         if begun.contains(&named.name) {
             rows.push(row(RowState::NotTested, dialect, "not finished"));
             continue;

@@ -109,15 +109,25 @@ pub(crate) fn search(
         subjects.len().max(1)
     };
     let groups = subjects.len().div_ceil(group_size);
+    let mut error = None;
     for (at, group) in searches.chunks_mut(group_size).enumerate() {
         if let Err(failure) = run(context, &rule.next_of(groups - at), group, &mut results) {
-            // A finding outranks the error in the report and in the exit code.
-            if !matches!(results.report.exit(), Exit::Violation | Exit::Node) {
-                return Err(failure);
+            // A subject whose time has ended leaves the others theirs.
+            let goes_on = failure.exit == Exit::Inconclusive;
+            if let Some(earlier) = error.replace(failure) {
+                observer.error(&earlier.message);
             }
-            observer.error(&failure.message);
-            break;
+            if !goes_on {
+                break;
+            }
         }
+    }
+    if let Some(failure) = error {
+        // A finding outranks the error in the report and in the exit code.
+        if !matches!(results.report.exit(), Exit::Violation | Exit::Node) {
+            return Err(failure);
+        }
+        observer.error(&failure.message);
     }
 
     let Results {

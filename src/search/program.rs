@@ -101,14 +101,20 @@ impl<'a> ProgramSearch<'a> {
         })
     }
 
-    /// Runs probes, and enters their cost in the account. Fails if the user's time for a check ends before they do.
+    /// The time that the user has given to a check. That of an open search has no verdict to cut short.
+    fn deadline(&self) -> Option<Duration> {
+        let job = self.context.job;
+        job.duration.filter(|_| job.policy().needs_verdict)
+    }
+
+    /// Runs probes, and enters their cost in the account. Fails if the user's time for a check ends before they do, unless
+    /// kept cases wait for them.
     fn probe<T>(
         &mut self,
         rule: &StopRule,
         probe: impl FnOnce(&mut Probes) -> T,
     ) -> Result<T, Failure> {
-        let job = self.context.job;
-        let limit = job.duration.filter(|_| job.policy().needs_verdict);
+        let limit = self.deadline().filter(|_| self.kept.is_empty());
         let watch = Stopwatch::start();
         let clusters = ClusterStatus::started();
         let result = match limit {
@@ -301,6 +307,7 @@ impl<'a> ProgramSearch<'a> {
             &self.probes,
             &self.begun,
             were_selected,
+            self.deadline().is_some() && !self.context.observer.interrupt().is_raised(),
         );
         if self.program.has_file && !self.dialects.is_empty() {
             let mut whole = job.as_reported();

@@ -252,6 +252,51 @@ fn a_check_that_the_limit_ends_before_its_first_runs_is_unknown() {
 }
 
 #[test]
+fn the_limit_leaves_out_no_kept_case_and_no_later_program() {
+    let Some(folder) = races_and_crashes_project("deadline-kept") else {
+        return;
+    };
+    let profile = |class: &str| {
+        let program =
+            |name| format!("[program.{name}]\ncommand = 'python3 -S storage.py {class}'\n");
+        let text = format!(
+            "dialects = ['lin-kv']\nnodes = 1\n{}{}",
+            program("a"),
+            program("b")
+        );
+        fs::write(folder.join("sibcheck.toml"), text).unwrap();
+    };
+    fs::create_dir_all(folder.join("sibcheck-plans/b")).unwrap();
+    let steps = "put a 0 via n1\nget a via n1\n";
+    fs::write(folder.join("sibcheck-plans/b/zero.scenario"), steps).unwrap();
+    let check = "sibcheck check --seed 1 --for 0s";
+    profile("LosesZero");
+    run_script(&folder, check).expect(1, &["zero.scenario", "during its probes"]);
+    profile("Memory");
+    run_script(&folder, check).expect(3, &["during its probes"]);
+}
+
+#[test]
+fn a_check_is_unknown_if_the_limit_leaves_a_dialect_without_runs() {
+    let Some(folder) = races_and_crashes_project("deadline-dialects") else {
+        return;
+    };
+    // The kept case lets the first dialect begin, however late that is.
+    let profile = "command = 'sibcheck node --store raft'\ndialects = ['lin-kv', 'txn-list-append']\nnodes = 1\n";
+    fs::write(folder.join("sibcheck.toml"), profile).unwrap();
+    fs::create_dir_all(folder.join("sibcheck-plans")).unwrap();
+    fs::write(
+        folder.join("sibcheck-plans/one.scenario"),
+        "put a 1 via n1\n",
+    )
+    .unwrap();
+    run_script(&folder, "sibcheck check --seed 1 --for 0s").expect(
+        3,
+        &["dialect txn-list-append", "no time for its first runs"],
+    );
+}
+
+#[test]
 fn after_the_limit_no_further_dialect_begins() {
     let Some(folder) = races_and_crashes_project("dialects") else {
         return;
