@@ -9,6 +9,7 @@ mod races;
 mod rust_api;
 mod scenarios;
 mod schedule;
+mod sources;
 mod stalls;
 mod strata;
 mod unusual_values;

@@ -37,7 +37,7 @@ const RACED_KEYS: u32 = 2;
 const RACE_SPREAD: Nanos = Nanos::from_millis(6);
 const RACE_INTERVAL: Nanos = Nanos::from_millis(60);
 
-pub(super) fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
+fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
     items.get(usize::try_from(random.below(items.len() as u64)).ok()?)
 }
 
