@@ -10,9 +10,8 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{have, run_script, storage_project};
+use crate::support::{ROOT, have, run_script, storage_project};
 
-const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const REGISTER: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --seed 1";
 const IDS: &str = "--dialect unique-ids --nodes 1 --faults none --ops 30 --seed 1";
 
