@@ -5,8 +5,8 @@
 use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
-        Plan, Time, delay_retries, directed, hold_messages, race_for_new_keys, replace_disk,
-        schedule_leaders, stall_commits, takeover_reads, values_across_restart,
+        Plan, Time, condense, delay_retries, directed, hold_messages, race_for_new_keys,
+        replace_disk, schedule_leaders, stall_commits, takeover_reads, values_across_restart,
     },
     scenario::{short::ShortScenarios, sweep::overtaken_messages},
     simulation::{
@@ -78,6 +78,13 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         needs: "siblings, registers, a set or a counter; runs of at least the usual size; neither real time nor `--rate`",
         applies: |input| !input.bounds.is_restricted(),
         plans: short_scenarios,
+    },
+    PlanSource {
+        name: "contention", kind: Reshaped, first_calls: [1, 0, 0, 0], weight: 50,
+        effect: "There are no faults, and clients hardly pause.",
+        needs: "transactions with a leader",
+        applies: |input| input.bounds.has_leader() && input.bounds.has_transactions(),
+        plans: |input| input.reshape(|plan, bounds, _| condense(plan, bounds)),
     },
     PlanSource {
         name: "slow writer", kind: Race, first_calls: [1, 0, 0, 0], weight: 10,
