@@ -69,6 +69,17 @@ fn a_check_of_one_run_reaches_rare_operations_and_starts() {
 }
 
 #[test]
+fn all_nodes_crash_at_the_end_of_a_compaction() {
+    let Some(folder) = Folder::new("compaction") else {
+        return;
+    };
+    for (store, code) in [("numbered forgets", 1), ("numbered", 0)] {
+        let check = format!("{CHECK} {} --nodes 3 --ops 100 --faults crash", bin(store));
+        folder.run(&check).expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_correct_journal_survives_a_crash_at_each_operation() {
     let Some(folder) = Folder::new("correct") else {
         return;

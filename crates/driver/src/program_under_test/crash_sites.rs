@@ -41,6 +41,9 @@ const RUNS_PER_SITE: usize = 3;
 /// One in so many plans prefers the sites of starts. They are many and rare, and would crowd the others out.
 const START_PLANS: usize = 3;
 
+/// A job with fewer file operations is a plain write, and no compaction.
+const MIN_JOB_LENGTH: u32 = 4;
+
 /// The most plans at once. Their runs show further sites, and which ones were hit.
 const MAX_PLANS_PER_CALL: usize = 14;
 
@@ -257,7 +260,7 @@ impl CrashSites {
     ///
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. If there are
     /// peers, which would repair the damage, a site begins with that one, apart from every other untried site. One that can tear
-    /// begins with that. The sites take turns: first those that can tear, then those that were not hit, and of these the beginning
+    /// begins with that. The sites take turns: first the end of the longest job, then those that can tear, then those that were not hit, and of these the beginning
     /// of the longest job, or else the rarest.
     fn next_crash(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
@@ -273,13 +276,15 @@ impl CrashSites {
         for site in self.sites.values().filter(|site| site.is_untried()) {
             *job_lengths.entry(site.job()).or_default() += 1;
         }
-        let open = self.sites.values_mut().filter(|site| {
+        let job_end = self.end_of_longest_job(shape);
+        let open = self.sites.iter_mut().filter(|(_, site)| {
             !site.is_done
                 && site.tries < RUNS_PER_SITE * outages.len()
                 && is_within(&site.source.run, shape)
         });
-        let site = open.min_by_key(|site| {
+        let (hash, site) = open.min_by_key(|(hash, site)| {
             (
+                job_end != Some(**hash),
                 site.points[0].is_of_start != prefers_starts,
                 site.tries,
                 !site.can_tear(),
@@ -291,7 +296,9 @@ impl CrashSites {
             )
         })?;
         let tearing = outages.iter().position(|outage| *outage == Outage::Torn);
-        if let Some(tearing) = tearing.filter(|_| site.can_tear()) {
+        if job_end == Some(*hash) {
+            site.first_ending = all_down_at;
+        } else if let Some(tearing) = tearing.filter(|_| site.can_tear()) {
             site.first_ending = tearing;
         } else if site.is_untried() && shape.nodes > 1 {
             site.first_ending = (self.plans + 1) % 2;
@@ -322,6 +329,17 @@ impl CrashSites {
         let plan = ending.at_crash_point(&source.run, &source.begun, point, &further);
         let cost = source.cost_of(&plan);
         Some((plan, cost))
+    }
+
+    /// The site that ends the longest job of a request, unless a plan was aimed at it. A compaction leaves files as nothing else
+    /// does, such as an empty log, and the next write changes that again.
+    fn end_of_longest_job(&self, shape: &Shape) -> Option<u64> {
+        let of_requests = self.sites.iter().filter(|(_, site)| {
+            let is_of_request = |aim: Aim| !aim.is_of_start && !aim.is_of_peer;
+            site.aim.is_some_and(is_of_request) && is_within(&site.source.run, shape)
+        });
+        let (hash, site) = of_requests.max_by_key(|(_, site)| site.points[0].nth)?;
+        (site.tries == 0 && site.points[0].nth >= MIN_JOB_LENGTH).then_some(*hash)
     }
 
     /// The aims of the crashes that follow one of `node` in a job.
