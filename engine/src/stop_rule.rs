@@ -7,7 +7,7 @@ use std::{
 
 use sibcheck_base::{interrupt::Interrupt, registry::lock, stopwatch::Stopwatch};
 
-use crate::{Account, Progress};
+use crate::{Account, Progress, SearchPolicy};
 
 /// What ends a search before its targets are finished.
 #[derive(Clone, Debug)]
@@ -59,6 +59,16 @@ impl StopRule {
         self.interrupt.signal().is_some() || self.time_left() == Some(Duration::ZERO)
     }
 
+    /// Whether the user has limited the time of a search that ends with a verdict.
+    pub const fn has_deadline(&self, policy: SearchPolicy) -> bool {
+        self.duration.is_some() && policy.needs_verdict
+    }
+
+    /// Whether that time is over.
+    pub fn is_past_deadline(&self, policy: SearchPolicy) -> bool {
+        self.has_deadline(policy) && self.interrupt.signal().is_none() && self.is_over()
+    }
+
     /// Does a task whose waits for programs fail `overtime` after the time is over.
     pub fn abandoning<T>(&self, overtime: Duration, task: impl FnOnce() -> T) -> T {
         let left = self.time_left().unwrap_or(Duration::MAX);
@@ -90,4 +100,22 @@ fn default_time_left(targets: &[Progress]) -> Option<Duration> {
         .sum::<Option<_>>()?;
     let count = u32::try_from(targets.len()).unwrap_or(u32::MAX).max(1);
     Some((sum / count).saturating_sub(targets.iter().map(|target| target.elapsed).sum()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_check_whose_given_time_is_over_is_past_its_deadline() {
+        let is_past = |duration, policy| {
+            let mut rule = StopRule::until_finding(Interrupt::default());
+            rule.duration = duration;
+            rule.is_past_deadline(policy)
+        };
+        assert!(is_past(Some(Duration::ZERO), SearchPolicy::CHECK));
+        assert!(!is_past(Some(Duration::from_hours(9)), SearchPolicy::CHECK));
+        assert!(!is_past(None, SearchPolicy::CHECK));
+        assert!(!is_past(Some(Duration::ZERO), SearchPolicy::FUZZ));
+    }
 }

@@ -28,7 +28,7 @@ pub(super) fn list_other_dialects(
     probes: &Probes,
     begun: &[String],
     were_selected: impl Fn(&NamedDialect) -> bool,
-    has_deadline: bool,
+    is_past_deadline: bool,
 ) {
     let mut dialects: Vec<_> = probes.supported_dialects.iter().collect();
     for figures in results.iter().flat_map(|checked| &checked.program) {
@@ -60,7 +60,7 @@ pub(super) fn list_other_dialects(
     let mut unchecked = Vec::new();
     for named in dialects {
         let dialect = &named.dialect;
-        if has_deadline && proof.is_none() && were_selected(named) {
+        if is_past_deadline && proof.is_none() && were_selected(named) {
             let why = "--for has left no time for its first runs; raise it";
             basis
                 .unproven

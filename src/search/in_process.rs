@@ -117,7 +117,7 @@ impl<'a, S: Subject + Clone + 'a> SubjectSearch for InProcessSearch<'a, S> {
         engine.target.take_error()
     }
 
-    fn end_phase(&mut self, results: &mut Results) -> bool {
+    fn end_phase(&mut self, _rule: &StopRule, results: &mut Results) -> bool {
         let Some(mut engine) = self.engine.take() else {
             return false;
         };

@@ -107,7 +107,7 @@ impl SubjectSearch for LibrarySearch<'_> {
         engine.advance()
     }
 
-    fn end_phase(&mut self, Results { report, repeats }: &mut Results) -> bool {
+    fn end_phase(&mut self, _rule: &StopRule, Results { report, repeats }: &mut Results) -> bool {
         let Some(ScriptSearch {
             mut engine,
             planned,

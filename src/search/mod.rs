@@ -59,7 +59,7 @@ trait SubjectSearch {
     fn advance(&mut self, rule: &StopRule, target: usize) -> Result<(), Failure>;
 
     /// Adds the results of the phase, and returns whether another follows.
-    fn end_phase(&mut self, results: &mut Results) -> bool;
+    fn end_phase(&mut self, rule: &StopRule, results: &mut Results) -> bool;
 }
 
 /// Searches the subjects as the job asks, and returns the report on all of them.
@@ -112,7 +112,7 @@ pub(crate) fn search(
     let mut error = None;
     for (at, group) in searches.chunks_mut(group_size).enumerate() {
         if let Err(failure) = run(context, &rule.next_of(groups - at), group, &mut results) {
-            // A subject whose time has ended leaves the others theirs.
+            // A later subject may still get a verdict if this one has run out of time, or has met a busy machine.
             let goes_on = failure.exit == Exit::Inconclusive;
             if let Some(earlier) = error.replace(failure) {
                 observer.error(&earlier.message);
@@ -199,7 +199,7 @@ fn run(
         }
         let mut has_next_phase = false;
         for subject in &mut *subjects {
-            has_next_phase |= subject.end_phase(results);
+            has_next_phase |= subject.end_phase(rule, results);
         }
         if outcome.is_err() || !has_next_phase {
             return outcome;

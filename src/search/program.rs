@@ -101,12 +101,6 @@ impl<'a> ProgramSearch<'a> {
         })
     }
 
-    /// The time that the user has given to a check. That of an open search has no verdict to cut short.
-    fn deadline(&self) -> Option<Duration> {
-        let job = self.context.job;
-        job.duration.filter(|_| job.policy().needs_verdict)
-    }
-
     /// Runs probes, and enters their cost in the account. Fails if the user's time for a check ends before they do, unless
     /// kept cases wait for them.
     fn probe<T>(
@@ -114,29 +108,38 @@ impl<'a> ProgramSearch<'a> {
         rule: &StopRule,
         probe: impl FnOnce(&mut Probes) -> T,
     ) -> Result<T, Failure> {
-        let limit = self.deadline().filter(|_| self.kept.is_empty());
+        let job = self.context.job;
+        let is_limited = rule.has_deadline(job.policy()) && self.kept.is_empty();
         let watch = Stopwatch::start();
         let clusters = ClusterStatus::started();
-        let result = match limit {
-            Some(_) => rule.abandoning(Duration::ZERO, || probe(&mut self.probes)),
-            None => probe(&mut self.probes),
+        let result = if is_limited {
+            rule.abandoning(Duration::ZERO, || probe(&mut self.probes))
+        } else {
+            probe(&mut self.probes)
         };
         rule.account.add(
             "probes",
             ClusterStatus::started() - clusters,
             watch.elapsed(),
         );
-        match limit {
-            Some(limit) if rule.is_over() && rule.interrupt.signal().is_none() => Err(Failure {
+        if is_limited && rule.is_past_deadline(job.policy()) {
+            return Err(Failure {
                 exit: Exit::Inconclusive,
                 message: format!(
-                    "the verdict is UNKNOWN: --for {} ended the check during its probes, so no fault level was tested; \
+                    "the verdict{} is UNKNOWN: --for {} ended the check during its probes, so no fault level was tested; \
                      raise --for, or write a profile with `sibcheck init` to skip most probes",
-                    durations::format(limit)
+                    self.of_name(),
+                    durations::format(job.duration.unwrap_or_default())
                 ),
-            }),
-            _ => Ok(result),
+            });
         }
+        Ok(result)
+    }
+
+    /// The words " of NAME", if its profile gives it a name.
+    fn of_name(&self) -> String {
+        let name = self.program.profile.name.as_ref();
+        name.map_or_default(|name| format!(" of {name}"))
     }
 
     /// Takes a step, which adds further steps or the targets of a phase.
@@ -261,10 +264,7 @@ impl<'a> ProgramSearch<'a> {
     /// Says in which dialect an open search goes on, and what was inferred that has not been printed yet.
     fn announce(&mut self, prepared: &PreparedProgram) {
         let observer = self.context.observer;
-        let name = &self.program.profile.name;
-        let of = name
-            .as_ref()
-            .map_or_else(String::new, |name| format!(" of {name}"));
+        let of = self.of_name();
         let dialect = Outside(prepared.subject.dialect().name());
         observer.note(&format!("searching in the dialect {dialect}{of}"));
         let inferences = prepared.settings.inferred.iter().copied().map(inference);
@@ -277,7 +277,12 @@ impl<'a> ProgramSearch<'a> {
     }
 
     /// Adds the results of some dialects, and names those that have none.
-    fn report(&mut self, mut targets: Vec<DialectSearch<'_>>, results: &mut Results) {
+    fn report(
+        &mut self,
+        rule: &StopRule,
+        mut targets: Vec<DialectSearch<'_>>,
+        results: &mut Results,
+    ) {
         let job = self.context.job;
         program::warn_of_refusal(self.probes.program(), self.context.observer);
         let supported_dialects = &self.probes.supported_dialects;
@@ -307,7 +312,7 @@ impl<'a> ProgramSearch<'a> {
             &self.probes,
             &self.begun,
             were_selected,
-            self.deadline().is_some() && !self.context.observer.interrupt().is_raised(),
+            rule.is_past_deadline(job.policy()),
         );
         if self.program.has_file && !self.dialects.is_empty() {
             let mut whole = job.as_reported();
@@ -372,7 +377,7 @@ impl SubjectSearch for ProgramSearch<'_> {
             .map_or(Ok(()), |target| target.advance(&mut self.refuted))
     }
 
-    fn end_phase(&mut self, results: &mut Results) -> bool {
+    fn end_phase(&mut self, rule: &StopRule, results: &mut Results) -> bool {
         let targets: Vec<_> = self.targets.drain(..).flatten().collect();
         // Small runs have a result only if they end the check, or have a finding.
         let has_finding = targets
@@ -389,7 +394,7 @@ impl SubjectSearch for ProgramSearch<'_> {
                 .extend(subjects.filter(|result| result.proof.is_some()));
             return true;
         }
-        self.report(targets, results);
+        self.report(rule, targets, results);
         false
     }
 }

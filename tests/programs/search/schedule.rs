@@ -272,7 +272,7 @@ fn the_limit_leaves_out_no_kept_case_and_no_later_program() {
     profile("LosesZero");
     run_script(&folder, check).expect(1, &["zero.scenario", "during its probes"]);
     profile("Memory");
-    run_script(&folder, check).expect(3, &["during its probes"]);
+    run_script(&folder, check).expect(3, &["the verdict of a is UNKNOWN", "during its probes"]);
 }
 
 #[test]

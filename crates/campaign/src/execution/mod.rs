@@ -88,9 +88,7 @@ impl Campaign {
     ) -> Self {
         Self {
             phase: CampaignPhase::New,
-            has_deadline: rule.duration.is_some()
-                && request.policy.needs_verdict
-                && subject.capabilities().is_program,
+            has_deadline: rule.has_deadline(request.policy) && subject.capabilities().is_program,
             schedule: Schedule::new(subject, state, request, rule.duration.is_some()),
             origin: None,
             error: None,
