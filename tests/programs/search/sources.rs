@@ -12,9 +12,10 @@ use crate::support::{TEST_NODES, empty_folder, for_each_parallel, have, run_scri
 
 /// A source, its bug as a built-in store, a served store or a test node, and the flags of the check.
 #[rustfmt::skip]
-const BUGS: [(&str, &str, &str); 12] = [
+const BUGS: [(&str, &str, &str); 19] = [
     ("short scenarios", "tombstones.py forgets",
         "--dialect lin-kv+delete --claim eventual --leave-out all,cas --nodes 3 --faults partition --runs 1"),
+    ("contention", "faulty:local-timestamps", "--faults partition --runs 1"),
     ("slow writer", "first_runs.py Log skips", "--dialect kafka --faults none --runs 1 --ops 100"),
     ("bursts", "races/ids.py racy", "--dialect unique-ids --nodes 1 --faults none --runs 4 --ops 30"),
     ("isolated reads", "raft_variants.py ReadsLocallyWhenIdle",
@@ -23,8 +24,16 @@ const BUGS: [(&str, &str, &str); 12] = [
     ("unusual values", "storage.py LosesFalse", "--dialect lin-kv --nodes 1 --faults none --runs 1"),
     ("piled-up input", "tombstones.py one-read",
         "--dialect lin-kv+delete --claim eventual --leave-out all,cas --nodes 1 --faults none --runs 1"),
+    ("new keys", "absent_keys.py ignores", "--dialect txn-list-append --claim serializable --nodes 1 --faults none --runs 1"),
+    ("stalled commits", "faulty:rollback-after-commit", "--faults pause --runs 4"),
     ("actions", "failing_disk.py forgets", "--dialect lin-kv --nodes 1 --leave-out all,cas --runs 4 --ops 40"),
+    ("restarts", "crashes.py journal drops-journal", "--dialect g-set --nodes 1 --faults stop --runs 1 --ops 20"),
+    ("overtaken messages", "raft_variants.py TruncatesForOldMessages",
+        "--dialect lin-kv --nodes 3 --leave-out all --all-faults-at-once --runs 1 --ops 20 --faults reorder,partition"),
+    ("held messages", "faulty:rollback-after-commit", "--faults reorder,partition --runs 4"),
     ("late retries", "faulty:snapshot-without-answers", "--runs 40"),
+    ("lost disk", "raft_variants.py TrustsItsDisk",
+        "--dialect lin-kv --nodes 3 --leave-out all --all-faults-at-once --runs 1 --ops 20 --faults partition --replace-disks"),
     ("replaced disk", "sibcheck node --store faulty:old-disk-trusted",
         "--dialect dvv --nodes 5 --replace-disks --faults crash --leave-out all --runs 4 --ops 100"),
     ("crash sites", "crashes.py journal checkpoint", "--dialect g-set --nodes 1 --faults crash --runs 4"),
@@ -32,20 +41,9 @@ const BUGS: [(&str, &str, &str); 12] = [
         "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --runs 4"),
 ];
 
-/// No test shows that a bug needs these sources. This list may only shrink.
-const UNPROVEN: [&str; 7] = [
-    "contention",
-    "new keys",
-    "stalled commits",
-    "restarts",
-    "overtaken messages",
-    "held messages",
-    "lost disk",
-];
-
 #[test]
 fn every_source_is_listed() {
-    let listed = BUGS.iter().map(|(source, ..)| *source).chain(UNPROVEN);
+    let listed = BUGS.iter().map(|(source, ..)| *source);
     assert_eq!(BTreeSet::from_iter(listed), source_names().collect());
 }
 
@@ -67,7 +65,8 @@ fn each_bug_needs_its_source() {
             let check = format!(
                 "sibcheck check {subject} {flags} --seed 1 --shrink-for 0s --format json {more}"
             );
-            let report: Json = serde_json::from_str(&run_script(&folder, &check).stdout).unwrap();
+            let output = run_script(&folder, &check);
+            let report: Json = serde_json::from_str(&output.stdout).expect(&output.stderr);
             let mut work = report["work"].as_array().unwrap().iter();
             let failed = work.find(|part| part["failures"].as_u64().unwrap() > 0);
             failed.map(|part| part["name"].as_str().unwrap().to_owned())

@@ -260,8 +260,8 @@ impl CrashSites {
     ///
     /// A site's run gets a plan for each allowed outage, and one in which all nodes go down and no write follows. If there are
     /// peers, which would repair the damage, a site begins with that one, apart from every other untried site. One that can tear
-    /// begins with that. The sites take turns: first the end of the longest job, then those that can tear, then those that were not hit, and of these the beginning
-    /// of the longest job, or else the rarest.
+    /// begins with that. The sites take turns: first the end of the longest job, then those that can tear, then those that were
+    /// not hit, and of these the beginning of the longest job, or else the rarest.
     fn next_crash(&mut self, shape: &Shape) -> Option<(Plan, u64)> {
         let mut outages = Outage::allowed(shape);
         outages.retain(|outage| *outage != Outage::Stop);
