@@ -52,7 +52,7 @@ pub struct SearchPolicy {
     pub varies_size: bool,
     /// Whether the search in a program begins with small runs.
     pub begins_small: bool,
-    /// Whether these are the small runs: one at each level, and the races. Only a failure gives them a result.
+    /// Whether these are the small runs: one at each level, and the early directed runs. Only a failure gives them a result.
     pub is_small: bool,
     /// Whether all kept plans in its folder are its own, although no profile says so.
     pub has_own_cases: bool,

@@ -9,8 +9,8 @@ pub(crate) enum SourceKind {
     Short,
     /// From a seed, for one situation.
     Directed,
-    /// The same, but they are short and need no probe, so they also follow the small runs.
-    Race,
+    /// The same, but they find much at little cost and need no experiment, so they also follow the small runs.
+    Early,
     /// From the plans of earlier runs.
     Aimed,
     /// From the cost of the source's own first run. No other source learns from them, since most dialects omit them.

@@ -466,7 +466,7 @@ impl Schedule {
                 .iter()
                 .any(|name| name == source.name)
             || !is_reshaped && source.kind != SourceKind::Short && !can_be_directed
-            || self.request.policy.is_small && source.kind != SourceKind::Race
+            || self.request.policy.is_small && source.kind != SourceKind::Early
         {
             return Vec::new();
         }

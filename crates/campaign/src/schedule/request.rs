@@ -32,7 +32,7 @@ pub struct ScheduleRequest {
     pub guessed_faults: Vec<FaultName>,
     /// The names of the sources that are not called, for a measurement of what they add.
     pub skipped_sources: Vec<String>,
-    /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods and the early races.
+    /// Whether an earlier dialect of the program runs in virtual time. That one has the idle periods and the early directed runs.
     pub follows_virtual_dialect: bool,
     /// As [`Subject::has_long_runs`](crate::Subject::has_long_runs).
     pub(super) has_long_runs: bool,
@@ -77,7 +77,7 @@ impl ScheduleRequest {
     pub(super) fn delay(&self, kind: SourceKind) -> u64 {
         let comes_early = match kind {
             SourceKind::Reshaped | SourceKind::Short => true,
-            SourceKind::Race => !self.follows_virtual_dialect,
+            SourceKind::Early => !self.follows_virtual_dialect,
             SourceKind::Directed | SourceKind::Aimed | SourceKind::Idle => false,
         };
         if self.policy.mixes_faults && !comes_early && !self.has_long_runs {
@@ -130,14 +130,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_open_search_delays_all_but_scenarios_and_its_first_races() {
+    fn an_open_search_delays_all_but_scenarios_and_its_first_early_runs() {
         let delays = |policy, follows_virtual_dialect| {
             let request = ScheduleRequest {
                 policy,
                 follows_virtual_dialect,
                 ..ScheduleRequest::default()
             };
-            [SourceKind::Reshaped, SourceKind::Race, SourceKind::Aimed]
+            [SourceKind::Reshaped, SourceKind::Early, SourceKind::Aimed]
                 .map(|kind| request.delay(kind))
         };
         assert_eq!(delays(SearchPolicy::CHECK, true), [0, 0, 0]);

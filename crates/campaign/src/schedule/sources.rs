@@ -16,7 +16,7 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    kind::SourceKind::{self, Aimed, Directed, Idle, Race, Reshaped, Short},
+    kind::SourceKind::{self, Aimed, Directed, Early, Idle, Reshaped, Short},
     request::FIRST_ROUNDS,
     source_input::{SourceInput, with_mixed_faults},
 };
@@ -87,21 +87,21 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: |input| input.reshape(|plan, bounds, _| condense(plan, bounds)),
     },
     PlanSource {
-        name: "slow writer", kind: Race, first_calls: [1, 0, 0, 0], weight: 10,
+        name: "slow writer", kind: Early, first_calls: [1, 0, 0, 0], weight: 10,
         effect: "One writer's messages to the services stall, so that others meet its writes half done.",
         needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
         applies: |input| input.features.uses_services,
         plans: |input| input.directed(directed::slow_writer),
     },
     PlanSource {
-        name: "bursts", kind: Race, first_calls: [1, 0, 0, 0], weight: 20,
+        name: "bursts", kind: Early, first_calls: [1, 0, 0, 0], weight: 20,
         effect: "All clients use one key at one node, which shows a missing lock.",
         needs: "several threads and clients, a machine with virtual time, neither `--time real` nor `--rate`",
         applies: |input| input.features.has_threads,
         plans: |input| input.directed(directed::bursts),
     },
     PlanSource {
-        name: "isolated reads", kind: Directed, first_calls: [1, 0, 0, 0], weight: 2,
+        name: "isolated reads", kind: Early, first_calls: [1, 0, 0, 0], weight: 2,
         effect: "Each node in turn is isolated. Reads come to it, and to the others while one of them takes over.",
         needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
         applies: |_| true,
