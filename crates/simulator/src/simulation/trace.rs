@@ -10,7 +10,7 @@ const MAX_IDLE_TIME: Nanos = Nanos::from_millis(10_000);
 const MAX_IDLE_ENTRIES: usize = 5_000;
 
 /// The most entries of messages between nodes that a long wait adds.
-const MAX_WAITING_ENTRIES: usize = 1_000;
+const MAX_WAITING_ENTRIES: usize = 200;
 
 /// The trace of a run while it is recorded.
 pub(super) struct Trace<M> {
