@@ -170,6 +170,7 @@ impl Schedule {
         has_time: bool,
     ) -> Self {
         request.has_long_runs = subject.capabilities().has_long_runs();
+        request.is_program = subject.capabilities().is_program;
         let is_default = request.policy.plans_runs && request.runs.is_empty() && !has_time;
 
         let rounds = request.rounds();

@@ -15,6 +15,7 @@ pub(super) const FIRST_ROUNDS: u64 = 4;
 
 /// All that decides the sequence of runs, besides the campaign's seed, bounds and fault levels.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct ScheduleRequest {
     /// That of the command, or of its small runs.
     pub policy: SearchPolicy,
@@ -36,6 +37,8 @@ pub struct ScheduleRequest {
     pub follows_virtual_dialect: bool,
     /// As [`Subject::has_long_runs`](crate::Subject::has_long_runs).
     pub(super) has_long_runs: bool,
+    /// Whether the subject is a program, for which a run of short scenarios costs as much as several others.
+    pub(super) is_program: bool,
 }
 
 impl ScheduleRequest {
@@ -76,7 +79,8 @@ impl ScheduleRequest {
     /// directed runs would otherwise take most of the first minute. Servers get too few runs to wait that long.
     pub(super) fn delay(&self, kind: SourceKind) -> u64 {
         let comes_early = match kind {
-            SourceKind::Reshaped | SourceKind::Short => true,
+            SourceKind::Reshaped => true,
+            SourceKind::Short => !self.is_program,
             SourceKind::Early => !self.follows_virtual_dialect,
             SourceKind::Directed | SourceKind::Aimed | SourceKind::Idle => false,
         };
@@ -130,7 +134,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_open_search_delays_all_but_scenarios_and_its_first_early_runs() {
+    fn an_open_search_delays_the_short_scenarios_of_programs() {
+        let delays = [false, true].map(|is_program| {
+            let request = ScheduleRequest {
+                policy: SearchPolicy::FUZZ,
+                is_program,
+                ..ScheduleRequest::default()
+            };
+            request.delay(SourceKind::Short)
+        });
+        assert_eq!(delays, [0, 8]);
+    }
+
+    #[test]
+    fn an_open_search_delays_all_but_reshaped_runs_and_its_first_early_ones() {
         let delays = |policy, follows_virtual_dialect| {
             let request = ScheduleRequest {
                 policy,
