@@ -190,6 +190,21 @@ impl Tally {
         self.count_faults(plan, run, |_| true);
     }
 
+    /// Lets the result of its only run, a chain, stand for so many further parts too.
+    pub(crate) fn count_later_parts(&mut self, parts: u64) {
+        for runs in self.outcomes.values_mut() {
+            *runs += parts;
+        }
+        let situations = &mut self.situations;
+        // A level holds only if it was kept by as many runs as are valid.
+        for (level, _) in situations.kept_levels.clone().iter() {
+            situations.kept_levels.note(level, parts);
+        }
+        if situations.facts.has(Fact::Recovered) {
+            situations.facts.note(Fact::Recovered, parts);
+        }
+    }
+
     /// Counts the writes of the longest strings.
     fn count_big_writes(&mut self, plan: &Plan, run: &CheckedRun) {
         let length = |value: &Json| value.as_str().map_or(0, str::len);

@@ -239,6 +239,24 @@ fn after_the_limit_there_are_only_the_runs_for_a_verdict() {
 }
 
 #[test]
+fn an_isolation_level_that_a_chain_keeps_holds_for_all_its_runs() {
+    let Some(folder) = races_and_crashes_project("chained-levels") else {
+        return;
+    };
+    let node = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/fixtures/nodes/absent_keys.py"
+    );
+    let flags =
+        "--dialect txn-list-append --nodes 1 --time virtual --faults none --runs 3 --seed 1";
+    let output = run_script(
+        &folder,
+        &format!("sibcheck check --bin 'python3 -SB {node}' {flags}"),
+    );
+    output.expect(0, &["VALID (claim strict-serializable)"]);
+}
+
+#[test]
 fn a_check_that_the_limit_ends_before_its_first_runs_is_unknown() {
     let Some(folder) = races_and_crashes_project("deadline") else {
         return;

@@ -249,9 +249,7 @@ fn count(
         for _ in 0..task.parts() {
             level.count(plan, &observed.run);
         }
-        for runs in tally.outcomes.values_mut() {
-            *runs += task.later_parts.len() as u64;
-        }
+        tally.count_later_parts(task.later_parts.len() as u64);
     }
     (tally, level)
 }
