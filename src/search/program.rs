@@ -126,8 +126,8 @@ impl<'a> ProgramSearch<'a> {
             return Err(Failure {
                 exit: Exit::Inconclusive,
                 message: format!(
-                    "the verdict{} is UNKNOWN: --for {} ended the check during its probes, so no fault level was tested; \
-                     raise --for, or write a profile with `sibcheck init` to skip most probes",
+                    "the verdict{} is UNKNOWN: --for {} ended the check during its probes, before the runs that a verdict needs; \
+                     raise --for, or skip probes: write a profile with `sibcheck init`, and remove the # before their results",
                     self.of_name(),
                     durations::format(job.duration.unwrap_or_default())
                 ),

@@ -258,7 +258,7 @@ impl SubjectResult {
             (Gap::Messages, _) => outside.to_owned(),
             (_, Some(Time::Lockstep)) => timers,
             (_, Some(Time::Virtual)) => {
-                format!("raise --runs, or make each run longer with --ops {more}")
+                format!("raise --runs or --for, or make each run longer with --ops {more}")
             }
             (_, Some(Time::Real)) => format!("make each run longer with --ops {more}"),
             (_, None) => format!("try more runs: --runs {}", (self.runs * 20).max(200)),
