@@ -101,7 +101,7 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: |input| input.directed(directed::bursts),
     },
     PlanSource {
-        name: "isolated reads", kind: Early, first_calls: [1, 0, 0, 0], weight: 2,
+        name: "isolated reads", kind: Early, first_calls: [0, 0, 1, 0], weight: 2,
         effect: "Each node in turn is isolated. Reads come to it, and to the others while one of them takes over.",
         needs: "a leader, at least three nodes, `partition`, virtual time, a claim other than `eventual`",
         applies: |_| true,
