@@ -51,8 +51,7 @@ def report(sibcheck: str, *words: str) -> Any:
     """The JSON report of a command."""
     with tempfile.TemporaryDirectory() as folder:
         command = [sibcheck, *words, "--jobs", "1", "--shrink-for", "0s", "--format", "json"]
-        # A check whose time ends during its probes has no report.
-        return json.loads(subprocess.run(command, cwd=folder, capture_output=True, check=False).stdout or "{}")
+        return json.loads(subprocess.run(command, cwd=folder, capture_output=True, check=False).stdout)
 
 
 def known_bugs(sibcheck: str, pattern: str) -> list[Bug]:
@@ -84,15 +83,13 @@ def main() -> None:
     parser.add_argument("pattern", nargs="?", default="", help="selects bugs by name, as in raft: or faulty:hint")
     parser.add_argument("--seeds", type=int, nargs="+", default=[1], help="the seeds of the checks (default: 1)")
     parser.add_argument("--without", action="store_true", help="check again without the source that has found a bug")
-    parser.add_argument("--for", dest="limit", metavar="TIME", help="gives each check this time instead of the default one")
     arguments = parser.parse_args()
-    limit = ["--for", arguments.limit] if arguments.limit else []
 
     def measure(case: tuple[Bug, int]) -> tuple[Result, Result | None]:
-        first = check(arguments.sibcheck, *case, *limit)
+        first = check(arguments.sibcheck, *case)
         if not arguments.without or first.finder is None or first.finder in NO_SOURCES:
             return first, None
-        return first, check(arguments.sibcheck, *case, *limit, "--skip-source", first.finder)
+        return first, check(arguments.sibcheck, *case, "--skip-source", first.finder)
 
     cases = [(bug, seed) for bug in known_bugs(arguments.sibcheck, arguments.pattern) for seed in arguments.seeds]
     seconds: dict[str, float] = defaultdict(float)
