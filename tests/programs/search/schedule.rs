@@ -10,7 +10,7 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{ROOT, have, run_script, storage_project};
+use crate::support::{ROOT, TEST_NODES, have, run_script, storage_project};
 
 const REGISTER: &str = "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --seed 1";
 const IDS: &str = "--dialect unique-ids --nodes 1 --faults none --ops 30 --seed 1";
@@ -243,15 +243,11 @@ fn an_isolation_level_that_a_chain_keeps_holds_for_all_its_runs() {
     let Some(folder) = races_and_crashes_project("chained-levels") else {
         return;
     };
-    let node = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/fixtures/nodes/absent_keys.py"
-    );
     let flags =
         "--dialect txn-list-append --nodes 1 --time virtual --faults none --runs 3 --seed 1";
     let output = run_script(
         &folder,
-        &format!("sibcheck check --bin 'python3 -SB {node}' {flags}"),
+        &format!("sibcheck check --bin 'python3 -SB {TEST_NODES}/absent_keys.py' {flags}"),
     );
     output.expect(0, &["VALID (claim strict-serializable)"]);
 }
