@@ -279,8 +279,11 @@ fn nothing_is_left_after_a_signal() {
             // Each later check of a program does this.
             drop(sibcheck_base::temporary::Temporary::for_nodes(&results).unwrap());
         }
-        let files = crate::support::results_in(results).map_or(0, Iterator::count);
-        assert_eq!(files, 0, "{signal:?}");
+        let entries = crate::support::results_in(results).into_iter().flatten();
+        let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
+        // On a busy machine the signal finds nodes that have been starting for long, and their logs are saved.
+        names.retain(|name| name != "not-ready");
+        assert!(names.is_empty(), "{signal:?}: {names:?}");
     }
 }
 
