@@ -27,6 +27,11 @@ const SHARES: [u64; 4] = [10, 8, 6, 4];
 /// The longest faults, in recoveries.
 const MAX_FAULT_LENGTHS: [u64; 2] = [2, 4];
 
+/// The most faults in a plan, and how many of them still follow each other in a very long one. Each restart costs as much as
+/// the state of its node, and each write that a fault leaves open slows the checker for the rest of the run.
+const MAX_FAULTS: usize = 500;
+const FAULTS_IN_A_ROW: usize = 20;
+
 /// The most moments that are repeated in a certain order.
 const MAX_MOMENTS: u64 = 3;
 
@@ -152,7 +157,13 @@ pub(super) fn replace_leaders(
     let start = start + Nanos(choices.below(Purpose::Faults, recovery.0.max(1)));
     let cut = [LeaderFault::Partition];
     if kinds.contains(&cut[0]) && nodes > 2 && choices.percent(Purpose::Faults, HIDDEN_PERCENT) {
-        faults.extend(relay(&HIDING, &cut, (start, end), recovery, choices));
+        faults.extend(thinned(&relay(
+            &HIDING,
+            &cut,
+            (start, end),
+            recovery,
+            choices,
+        )));
         mostly_read(clients, choices);
         return recovery.times(EXTRA_TIMEOUT_RECOVERIES);
     }
@@ -175,8 +186,19 @@ pub(super) fn replace_leaders(
     } else {
         one_by_one(shape, nodes, &kinds, (start, end), recovery, choices)
     };
-    faults.extend(drawn);
+    faults.extend(thinned(&drawn));
     Nanos::ZERO
+}
+
+/// At most about [`MAX_FAULTS`] of these faults, in stretches that are spread over the run.
+fn thinned(faults: &[Fault]) -> Vec<Fault> {
+    let step = faults.len().div_ceil(MAX_FAULTS).max(1);
+    faults
+        .chunks(FAULTS_IN_A_ROW)
+        .step_by(step)
+        .flatten()
+        .cloned()
+        .collect()
 }
 
 /// Replaces many writes by reads.
