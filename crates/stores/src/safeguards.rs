@@ -73,6 +73,24 @@ pub(crate) enum Safeguard {
     SuspicionEnds,
     /// Leader stickiness ends when the leader stays silent.
     StickinessEnds,
+    /// A handoff is stored whole, however many keys it has.
+    WholeHandOff,
+    /// Anti-entropy compares all keys of a leaf.
+    WholeLeaves,
+    /// A follower installs a snapshot of any size.
+    WholeSnapshots,
+}
+
+impl Safeguard {
+    /// The number of keys or items beyond which a node without it goes wrong.
+    const fn threshold(self) -> usize {
+        match self {
+            Self::WholeHandOff => 64,
+            Self::WholeLeaves => 8,
+            Self::WholeSnapshots => 256,
+            _ => 0,
+        }
+    }
 }
 
 /// The safeguards of a node: all, unless a planted bug omits one.
@@ -84,5 +102,14 @@ pub(crate) struct Safeguards {
 impl Safeguards {
     pub(crate) fn has(self, safeguard: Safeguard) -> bool {
         self.omitted != Some(safeguard)
+    }
+
+    /// The most keys or items that the part with this safeguard handles.
+    pub(crate) fn limit(self, safeguard: Safeguard) -> usize {
+        if self.has(safeguard) {
+            usize::MAX
+        } else {
+            safeguard.threshold()
+        }
     }
 }

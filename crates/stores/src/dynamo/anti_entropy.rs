@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use sibcheck_base::sorting::Gather as _;
 use sibcheck_clocks::DvvSet;
 
-use crate::{Key, StoredValue};
+use crate::{Key, StoredValue, safeguards::Safeguard};
 
 use super::{Dynamo, Effects, message::Body, tree::Part};
 
@@ -120,8 +120,10 @@ impl<V: StoredValue> Dynamo<V> {
         if !part.makes_sense() || self.shared_with(from).binary_search(&part.range).is_err() {
             return;
         }
-        let mine: BTreeMap<&Key, u64> = self.tree.keys(part).gather();
-        let theirs: BTreeMap<&Key, u64> = keys.iter().map(|(key, of)| (key, *of)).gather();
+        let limit = self.safeguards.limit(Safeguard::WholeLeaves);
+        let mine: BTreeMap<&Key, u64> = self.tree.keys(part).take(limit).gather();
+        let theirs: BTreeMap<&Key, u64> =
+            keys.iter().take(limit).map(|(key, of)| (key, *of)).gather();
         let differs = |(key, of): &(&&Key, &u64)| theirs.get(**key) != Some(*of);
         // What does not fit will still differ in the next comparison.
         let sets = self.fitting(mine.iter().filter(differs).map(|(key, _)| *key));

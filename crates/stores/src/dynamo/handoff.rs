@@ -144,7 +144,10 @@ impl<V: StoredValue> Dynamo<V> {
         effects: &mut Effects<V>,
     ) {
         let takes_deletes = self.safeguards.has(Safeguard::HandOffDeletes);
-        for (key, set) in sets {
+        for (key, set) in sets
+            .iter()
+            .take(self.safeguards.limit(Safeguard::WholeHandOff))
+        {
             let is_skipped = !takes_deletes && set.values().any(|(_, value)| value.is_tombstone());
             if !is_skipped && self.merge(key, set) {
                 self.persist(key, effects);

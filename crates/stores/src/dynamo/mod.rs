@@ -33,11 +33,11 @@
 //! - **Hinted handoff.** If an owner does not respond, the coordinator keeps the write with a *hint* that names the
 //!   owner. A fallback node also keeps the writes that it accepts for an owner. These writes are durable
 //!   (`faulty:hint-in-memory`) and are resent unchanged (`faulty:hint-written-anew`) until the owner has persisted
-//!   them. Non-owners then drop the key.
+//!   them (`faulty:handoff-truncated`). Non-owners then drop the key.
 //! - **Read repair.** After a read, the responding owners receive and merge what they lacked
 //!   (`faulty:repair-overwrites`).
 //! - **Anti-entropy.** Each node compares Merkle trees of the shared keys with each peer in turn
-//!   (`faulty:tree-without-deletes`). Hashes cover dots, which identify their values.
+//!   (`faulty:tree-without-deletes`, `faulty:leaf-truncated`). Hashes cover dots, which identify their values.
 //!
 //! After a timeout, a node *suspects* the peer until it receives another message from that peer. Suspected nodes are
 //! contacted last, and sloppy quorums replace them. Nothing else depends on suspicion. `-swim` adds probes and gossip

@@ -497,7 +497,9 @@ impl<M: StateMachine> Group<M> {
     pub(crate) fn restore(&mut self, snapshot: Snapshot<M>, effects: &mut Effects<M>) {
         self.commit_index = snapshot.last.index;
         self.proposals = self.proposals.split_off(&(self.commit_index + 1));
-        self.state = Arc::clone(&snapshot.state);
+        if snapshot.state.size() <= self.host.safeguards.limit(Safeguard::WholeSnapshots) {
+            self.state = Arc::clone(&snapshot.state);
+        }
         self.replace_log_prefix(snapshot, effects);
         self.sync(effects);
         self.serve_reads_awaiting_apply(effects);

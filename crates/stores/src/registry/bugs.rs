@@ -622,6 +622,27 @@ pub(crate) static BUGS: &[StoreSpec] = &[
         "a write skips the oracle, so a snapshot that began earlier sees it",
     )
     .source("a former bug of this store"),
+    StoreSpec::bug(
+        "faulty:handoff-truncated",
+        Dynamo(STAND_IN),
+        Omit(Safeguard::WholeHandOff),
+        Invariant::NoLostUpdate,
+        "an owner stores only the first 64 keys of a handoff, and acknowledges all",
+    ),
+    StoreSpec::bug(
+        "faulty:leaf-truncated",
+        Dynamo(BACKGROUND),
+        Omit(Safeguard::WholeLeaves),
+        Invariant::Convergence,
+        "anti-entropy compares only the first eight keys of a leaf",
+    ),
+    StoreSpec::bug(
+        "faulty:large-snapshot-skipped",
+        Raft(Reads::Index),
+        Omit(Safeguard::WholeSnapshots),
+        Invariant::Linearizability,
+        "a follower acknowledges a snapshot of more than 256 items without installing it",
+    ),
     StoreSpec::stuck(
         "faulty:suspected-for-ever",
         Dynamo(quorums(3, 1, 3)),
