@@ -73,6 +73,11 @@ impl<K: Ord, R> Disk<K, R> {
         self.changes
     }
 
+    /// The number of durable records and of unsynced changes.
+    pub fn records(&self) -> usize {
+        self.durable.len() + self.unsynced.len()
+    }
+
     /// Replaces what is durable by an older copy of it. What was not synced is lost.
     pub fn put_back(&mut self, copy: &Self)
     where

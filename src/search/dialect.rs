@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::PathBuf, rc::Rc};
 
 use sibcheck_campaign::{Assumptions, CampaignState, RunError, kept::KeptPlan};
 use sibcheck_checkers::transactions::Level;
-use sibcheck_driver::program_under_test::ProgramUnderTest;
+use sibcheck_driver::program_under_test::{Experiment, ProgramUnderTest};
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
 use sibcheck_results::{Condition, Setting, SubjectResult, exit::Failure};
 use sibcheck_simulator::{
@@ -113,6 +113,31 @@ impl<'a> DialectSearch<'a> {
             self.engine.target.take_error()?;
         }
         self.withdraw(refuted)
+    }
+
+    /// Whether its runs have revealed persistence that the probe has missed, so that it has to begin again with restarts.
+    pub(super) fn has_missed_persistence(&self) -> bool {
+        let PreparedProgram {
+            subject,
+            facts,
+            settings,
+            ..
+        } = &self.prepared;
+        facts.has_failed(Experiment::Persistence)
+            && self.engine.groups.is_empty()
+            && !self.progress().has_certain_finding
+            && subject.persists_late(&settings.shape)
+    }
+
+    /// Whether an earlier dialect runs in virtual time.
+    pub(super) const fn follows_virtual_dialect(&self) -> bool {
+        self.prepared.request.follows_virtual_dialect
+    }
+
+    /// Takes over the conditional findings of the search that it replaces.
+    pub(super) fn inherit(&mut self, earlier: Self) {
+        self.results = earlier.results;
+        self.repeat = earlier.repeat;
     }
 
     /// Narrows the search if further guesses were refuted. A check has a result for the runs until then.

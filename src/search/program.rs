@@ -372,9 +372,23 @@ impl SubjectSearch for ProgramSearch<'_> {
                 self.targets[at] = (!rule.is_over()).then_some(target).transpose()?;
             }
         }
-        self.targets[at]
-            .as_mut()
-            .map_or(Ok(()), |target| target.advance(&mut self.refuted))
+        let Some(target) = &mut self.targets[at] else {
+            return Ok(());
+        };
+        target.advance(&mut self.refuted)?;
+        // All shards have to end with the same bounds.
+        if self.context.job.shard == Shard::WHOLE && target.has_missed_persistence() {
+            let note = "the program saves its state only now and then; the search begins again, with restarts";
+            self.context.observer.note(note);
+            self.probes
+                .add_persistence(&target.dialect.dialect, target.follows_virtual_dialect());
+            let mut again = self.begin_dialect(rule, at)?;
+            if let Some(earlier) = self.targets[at].take() {
+                again.inherit(earlier);
+            }
+            self.targets[at] = Some(again);
+        }
+        Ok(())
     }
 
     fn end_phase(&mut self, rule: &StopRule, results: &mut Results) -> bool {

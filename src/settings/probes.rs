@@ -64,6 +64,8 @@ pub(crate) struct Probes {
     drafts: Vec<Draft>,
     /// The results of the experiments on its storage.
     storage: BTreeMap<Experiment, Result<bool, Inconclusive>>,
+    /// The dialects in which a run has shown persistence that their probe had missed.
+    late_persistence: Vec<Dialect>,
     /// The bounds of the first dialect in which the nodes followed a leader. Their timers are the same in all dialects.
     with_leader: Option<Shape>,
     /// Whether an earlier dialect replaces disks. Later ones may have smaller quorums than the nodes are built for.
@@ -110,6 +112,7 @@ impl Probes {
             requests: BTreeMap::new(),
             dialects_fact: Fact::Declared,
             storage: BTreeMap::new(),
+            late_persistence: Vec::new(),
             with_leader: None,
             drafts: Vec::new(),
             replaces_disks: false,
@@ -369,6 +372,12 @@ impl Probes {
         Ok(prepared)
     }
 
+    /// Notes that the program persists its state in a dialect, which is then prepared again.
+    pub(crate) fn add_persistence(&mut self, dialect: &Dialect, follows_virtual_dialect: bool) {
+        self.late_persistence.push(dialect.clone());
+        self.has_virtual_dialect = follows_virtual_dialect;
+    }
+
     /// Derives the settings from a draft. Those of small runs do without experiments.
     fn complete(
         &mut self,
@@ -397,6 +406,9 @@ impl Probes {
         // Only dialects that share a leader's log are known to be equally durable.
         if !draft.shape.has_leader() {
             facts.experiments.clear();
+        }
+        if self.late_persistence.contains(dialect) {
+            facts.experiments.insert(Experiment::Persistence, Ok(true));
         }
         if !policy.is_small {
             run_experiments(

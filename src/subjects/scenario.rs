@@ -18,6 +18,9 @@ use crate::{observer::Observer, text_file::read_text};
 /// The seed of a scenario's run, unless one is given.
 pub(crate) const SEED: u64 = 1;
 
+/// The most words whose numbers a note names.
+const MAX_LISTED_STAND_INS: usize = 20;
+
 /// Whether a file is named like a scenario.
 pub(crate) fn is_scenario(path: &Path) -> bool {
     files::has_extension(path, EXTENSION)
@@ -43,9 +46,13 @@ pub(super) fn read(
             .stand_ins
             .iter()
             .map(|(word, number)| format!("{} is {number}", Outside(word)));
+        let mut pairs: Vec<_> = pairs.take(MAX_LISTED_STAND_INS).collect();
+        if scenario.stand_ins.len() > pairs.len() {
+            pairs.push("and so on".to_owned());
+        }
         observer.note(&format!(
             "{source}: this dialect has numbers, so {}",
-            pairs.collect::<Vec<_>>().join(", ")
+            pairs.join(", ")
         ));
     }
     Ok(scenario)

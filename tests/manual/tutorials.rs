@@ -13,7 +13,7 @@ fn fuzz_a_clock() {
 
 #[test]
 fn write_a_scenario() {
-    follow("scenarios", 1);
+    follow("scenarios", 2);
 }
 
 #[test]

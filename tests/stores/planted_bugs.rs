@@ -172,6 +172,41 @@ fn the_first_failure_names_the_invariant() {
 }
 
 #[test]
+fn bugs_of_handoff_and_anti_entropy_have_thresholds() {
+    let folder = crate::support::empty_folder("thresholds");
+    for name in ["handoff-truncated", "leaf-truncated"] {
+        for (keys, code) in [(50, 0), (1_200, 1)] {
+            let scenario =
+                format!("partition n1\nrepeat {keys} put k{{n}} v{{n}} via n2 by 16\nstep 1s\n");
+            std::fs::write(folder.join("keys.scenario"), scenario).unwrap();
+            let line = format!("replay --store faulty:{name} keys.scenario");
+            crate::support::run_line(&folder, &line).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "long; quick: bugs_of_handoff_and_anti_entropy_have_thresholds"]
+fn bugs_behind_thresholds_need_a_backlog() {
+    let folder = crate::support::empty_folder("backlogs");
+    for name in [
+        "handoff-truncated",
+        "leaf-truncated",
+        "large-snapshot-skipped",
+    ] {
+        let store = faulty(name);
+        for (store, more, code) in [
+            (store, "", 1),
+            (store, "--skip-source backlogs", 0),
+            (store.base().into(), "", 0),
+        ] {
+            let line = format!("check --store {store} --seed 1 --runs 8 --shrink-for 0s {more}");
+            crate::support::run_line(&folder, &line).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
 fn a_bug_that_needs_a_crash_is_not_seen_without_one() {
     let mut campaign = campaign(faulty("ack-before-durable"), 3, 0, 200);
     campaign.shape.faults.clear();

@@ -208,6 +208,11 @@ impl CheckedRun {
         }
     }
 
+    /// Whether a node has stopped at a line that the program need not read, so that the run proves nothing.
+    pub fn has_unread_line(&self) -> bool {
+        self.record.load_limit == Some(sibcheck_simulator::runner::LoadLimit::UnreadLine)
+    }
+
     /// The lines of its plan, if that is a scenario.
     pub fn scenario(&self, plan: &Plan) -> Option<String> {
         text_of(plan, self.history.metadata().nodes)

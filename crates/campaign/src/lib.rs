@@ -14,6 +14,7 @@ mod efficiency;
 mod evidence;
 mod execution;
 mod failure;
+mod finding;
 mod isolation;
 pub mod kept;
 mod levels;
@@ -24,10 +25,13 @@ mod planner;
 mod reproduce;
 pub mod schedule;
 mod shrink_limit;
+mod shrinking;
 mod situations;
 
 mod subject;
 mod tally;
+mod threshold;
+mod volume;
 
 pub use assumptions::Assumptions;
 pub use capabilities::{ObservedFeatures, SubjectCapabilities};
@@ -47,3 +51,4 @@ pub use sibcheck_engine::{NoShard, Shard};
 pub use situations::Situations;
 pub use subject::{FirstFailure, ObservedRun, Purpose, RunStatistics, Subject};
 pub use tally::{Answers, FaultCount, Tally, add_counts};
+pub use volume::Volume;

@@ -3,30 +3,18 @@
 //! A program may have timers, threads or randomness of its own, so a finding may never occur again. Replaying and
 //! shrinking only add to the first failure. If no smaller run reproduces the finding, the first failure is reported.
 
-use std::{
-    borrow::Cow,
-    collections::BTreeSet,
-    mem::{Discriminant, discriminant},
-    ops::ControlFlow,
-    time::Duration,
-};
+use std::time::Duration;
 
-use sibcheck_base::{interrupt::Interrupt, sorting::Gather as _, stopwatch::Stopwatch};
-use sibcheck_checkers::{Invariant, history::FaultKind as Recorded};
-use sibcheck_engine::pool;
+use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
+use sibcheck_checkers::history::FaultKind as Recorded;
 use sibcheck_simulator::{
-    plans::{self, LogPattern, Plan, ShrinkHints, ShrinkResult, Shrinker, StepPosition, Time},
-    runner::Stall,
-    simulation::{FaultKind, FaultName, Nanos},
+    plans::{Plan, ShrinkResult, Time},
+    simulation::{FaultKind, Nanos},
     trace,
 };
 
 use super::{FirstFailure, MAX_SHRINK_TIME, ObservedRun, Purpose, RunError, ShrinkLimit, Subject};
-use crate::{Breach, FailureKind, NodeFailure};
-
-/// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
-/// speed.
-const MAX_SHRINK_ATTEMPTS: u64 = 20_000;
+use crate::{Breach, NodeFailure, finding::Finding, shrinking::shrink, threshold::PassedSizes};
 
 /// The time for shrinking that is left however long the first replays took.
 const MIN_SHRINK_TIME: Duration = Duration::from_secs(5);
@@ -62,91 +50,6 @@ pub struct Repeats {
     pub failed: u32,
     /// The number of runs.
     pub runs: u32,
-}
-
-/// The criterion by which another run has the same finding.
-#[derive(Clone, Copy)]
-pub(super) enum Finding<'a> {
-    Violation(Option<Invariant>),
-    Log(&'a LogPattern),
-    Failure(FailureKind),
-    Stall(Discriminant<Stall>),
-}
-
-impl<'a> Finding<'a> {
-    pub(super) fn of(observed: &'a ObservedRun) -> Option<Self> {
-        if observed.run.violates(None) {
-            return Some(Self::Violation(observed.run.gravest()));
-        }
-        Some(match observed.breach.as_ref()? {
-            Breach::Log(violation) => Self::Log(&violation.pattern),
-            Breach::Stall(stall) => Self::Stall(discriminant(stall)),
-            Breach::Node(failure) => Self::Failure(failure.kind()),
-        })
-    }
-
-    /// Whether another plan may have another result.
-    fn depends_on_plan(self, observed: &ObservedRun) -> bool {
-        match self {
-            Self::Violation(_) | Self::Log(_) | Self::Stall(_) => true,
-            Self::Failure(_) => !observed.fails_regardless_of_requests(),
-        }
-    }
-
-    /// Whether the finding is worth many runs. A run in which a node fails may last until the node times out.
-    fn is_worth_many_runs(self) -> bool {
-        !matches!(self, Self::Failure(_))
-    }
-
-    /// The plan with the finding's invariant, so that a program's run ends at that violation and at no other.
-    fn named_in(self, plan: &Plan) -> Cow<'_, Plan> {
-        let mut plan = Cow::Borrowed(plan);
-        if let Self::Violation(invariant) = self
-            && plan.program.is_some()
-        {
-            plan.to_mut().violated = invariant.map(plans::InvariantName);
-        }
-        plan
-    }
-
-    pub(super) fn occurs_in(self, observed: &ObservedRun) -> bool {
-        match self {
-            Self::Violation(invariant) => observed.run.violates(invariant),
-            Self::Failure(kind) => observed.node_failure().map(NodeFailure::kind) == Some(kind),
-            Self::Log(pattern) => observed
-                .log_violation()
-                .is_some_and(|violation| violation.pattern == *pattern),
-            Self::Stall(kind) => {
-                matches!(&observed.breach, Some(Breach::Stall(stall)) if discriminant(stall) == kind)
-            }
-        }
-    }
-
-    /// Derives shrink hints from a run. Returns `None` if the finding does not occur in it.
-    fn shrink_hints(self, plan: &Plan, observed: &ObservedRun) -> Option<ShrinkHints> {
-        if !self.occurs_in(observed) {
-            return None;
-        }
-        Some(match self {
-            Self::Violation(invariant) => observed.run.violation_hints(plan, invariant)?,
-            Self::Log(_) => observed.run.shrink_hints(plan, last_steps(observed)),
-            Self::Failure(_) | Self::Stall(_) => ShrinkHints {
-                suspects: last_steps(observed),
-                ..ShrinkHints::default()
-            },
-        })
-    }
-}
-
-/// The sets of the last steps that began before a node failed: one, two, four and so on.
-fn last_steps(observed: &ObservedRun) -> Vec<BTreeSet<StepPosition>> {
-    let begun = &observed.run.record.steps;
-    let counts = std::iter::successors(Some(1), |count| Some(count * 2));
-    let counts = counts.take_while(|count| *count < begun.len());
-    let counts = counts.chain([begun.len()]);
-    counts
-        .map(|count| begun[begun.len() - count..].iter().copied().gather())
-        .collect()
 }
 
 /// The results of replaying and shrinking.
@@ -194,6 +97,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         breaches: Vec::new(),
         error: None,
         needs_more_time: false,
+        threshold: None,
         purpose: Purpose::Repeat,
     };
     if subject.capabilities().is_deterministic {
@@ -223,23 +127,25 @@ pub fn reproduce_and_shrink<S: Subject>(
     let mut runs = 0;
     let watch = Stopwatch::start();
     let mut cut = None;
-    let recurs = interrupt.within(limit, || {
-        // This is all that a slow program may have time for.
-        if let Some(part) = begun_part(plan, observed)
-            && let Some(run) = reproducer.run(&part)
-        {
-            cut = Some((part, run));
-            return true;
-        }
-        while runs < REPLAYS && !interrupt.is_raised() {
-            if reproducer.run(plan).is_some() {
+    // A replay of a backlog would take the time of all smaller tries.
+    let recurs = plan.has_backlog()
+        || interrupt.within(limit, || {
+            // This is all that a slow program may have time for.
+            if let Some(part) = begun_part(plan, observed)
+                && let Some(run) = reproducer.run(&part)
+            {
+                cut = Some((part, run));
                 return true;
             }
-            // An interrupted run does not count.
-            runs += u32::from(!interrupt.is_raised());
-        }
-        false
-    });
+            while runs < REPLAYS && !interrupt.is_raised() {
+                if reproducer.run(plan).is_some() {
+                    return true;
+                }
+                // An interrupted run does not count.
+                runs += u32::from(!interrupt.is_raised());
+            }
+            false
+        });
     if !recurs {
         let failed = 0;
         return Reproduction {
@@ -307,6 +213,8 @@ struct Reproducer<'a, S> {
     error: Option<RunError>,
     /// Whether shrinking reached its time limit while the plan was still large.
     needs_more_time: bool,
+    /// A note on the size from which a backlog fails.
+    threshold: Option<String>,
     /// The purpose of its replays. If they would each end with a long wait, they have a short one, and are confirmed once.
     purpose: Purpose,
 }
@@ -406,7 +314,12 @@ impl<S: Subject> Reproducer<'_, S> {
         let error = error.map(|error| format!("in a repeat: {error}"));
         let advice = "shrinking ran out of time; for a smaller plan, raise --shrink-for";
         let advice = self.needs_more_time.then(|| advice.to_owned());
-        breaches.chain(error).chain(advice).collect()
+        self.threshold
+            .into_iter()
+            .chain(breaches)
+            .chain(error)
+            .chain(advice)
+            .collect()
     }
 
     /// Runs a plan several times, but starts no run after `limit`. Returns a run that reproduces the finding, if there was
@@ -467,11 +380,13 @@ impl<S: Subject> Reproducer<'_, S> {
         limit.are_attempts_cheap = subject.capabilities().is_deterministic;
         limit.has_own_deadline = subject.capabilities().has_long_runs();
         let first = finding.shrink_hints(plan, first).unwrap_or_default();
+        let mut passed = PassedSizes::default();
         let (shrunk, smallest) = shrink(
             subject,
             finding,
             (plan.clone(), &first),
             self.threads,
+            &mut passed,
             |tries, best| {
                 let size = best.operations() + FAULT_SIZE * best.faults.len();
                 let proceed = limit.should_continue(tries, size) && !interrupt.is_raised();
@@ -485,81 +400,10 @@ impl<S: Subject> Reproducer<'_, S> {
         self.needs_more_time = (is_past_deadline || limit.has_expired(shrunk.tries))
             && shrunk.tries > 0
             && shrunk.plan.operations() > MAX_READABLE_OPERATIONS;
+        self.threshold = passed.note(&shrunk.plan);
         subject.end_of_shrinking();
         // A run with a short wait proves nothing about nodes that may be late.
         let smallest = smallest.filter(|(_, run)| run.failed_wait().is_none());
         (shrunk, smallest)
     }
-}
-
-/// Shrinks a plan as long as the finding occurs and `should_continue` returns true; it gets the number of plans tried
-/// and the smallest failing one. Returns the final result and, since shrinking may be interrupted, the
-/// smallest plan that reproduced the finding, with its run.
-///
-/// Further threads try the plans that come next if the first one passes. So the result does not depend on their number.
-fn shrink<S: Subject>(
-    subject: &S,
-    finding: Finding<'_>,
-    (plan, first): (Plan, &ShrinkHints),
-    threads: usize,
-    mut should_continue: impl FnMut(u64, &Plan) -> bool,
-) -> (ShrinkResult, Option<(Plan, ObservedRun)>) {
-    let nodes = plan.nodes;
-    let execute = |(): &mut (), smaller: &Plan| {
-        // A smaller cluster has not promised to survive as many crashes.
-        let has_outage = smaller.faults.iter().any(|fault| {
-            fault.what.death().is_some()
-                || fault.what.name().damages_files()
-                || matches!(fault.what.name(), FaultName::Crash | FaultName::Stop)
-        });
-        if smaller.nodes < nodes && has_outage && subject.capabilities().max_down.is_some() {
-            return None;
-        }
-        let observed = subject
-            .run(&finding.named_in(smaller), Purpose::Shrink)
-            .ok()?;
-        Some((finding.shrink_hints(smaller, &observed)?, observed))
-    };
-    let mut shrinker = Shrinker::on(subject.capabilities().network, plan, first);
-    let mut smallest: Option<(Plan, ObservedRun)> = None;
-    let mut tries = 0;
-    while tries < MAX_SHRINK_ATTEMPTS
-        && should_continue(tries, shrinker.best())
-        && shrinker.propose().is_some()
-    {
-        let mut ahead: Vec<Shrinker> = Vec::new();
-        for _ in 1..threads {
-            let mut next = ahead.last().unwrap_or(&shrinker).clone();
-            if next.propose().is_some() {
-                ahead.push(next);
-            }
-        }
-        let plans = std::iter::once(&shrinker)
-            .chain(&ahead)
-            .map(Shrinker::current);
-        let mut results = pool::map(
-            plans,
-            &mut vec![(); threads],
-            execute,
-            |result| match result {
-                Some(_) => ControlFlow::Break(()),
-                None => ControlFlow::Continue(()),
-            },
-        );
-        tries += results.len() as u64;
-        ahead.truncate(results.len() - 1);
-        shrinker = ahead.pop().unwrap_or(shrinker);
-        if let Some((hints, observed)) = results.pop().flatten() {
-            let smaller = shrinker.current();
-            if smallest
-                .as_ref()
-                .is_none_or(|(plan, _)| smaller.size() <= plan.size())
-            {
-                smallest = Some((smaller.clone(), observed));
-            }
-            shrinker.accept(&hints);
-        }
-    }
-    let plan = shrinker.best().clone();
-    (ShrinkResult { plan, tries }, smallest)
 }

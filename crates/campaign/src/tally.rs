@@ -18,7 +18,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Load;
 
-use super::{CheckedRun, Situations};
+use super::{CheckedRun, Situations, Volume};
 
 /// The statistics of a campaign.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -32,6 +32,9 @@ pub struct Tally {
     /// The short scenarios that have passed.
     #[serde(default)]
     pub short_scenarios: u64,
+    /// The most data that a run has held.
+    #[serde(default)]
+    pub volume: Volume,
     /// The message counts of the network.
     pub traffic: Traffic,
     /// Faults by kind.
@@ -255,6 +258,7 @@ impl Tally {
         self.operations += other.operations;
         self.final_reads += other.final_reads;
         self.short_scenarios += other.short_scenarios;
+        self.volume.add(other.volume);
         self.traffic.add(&other.traffic);
         for (name, count) in &other.faults {
             let sum = self.faults.entry(*name).or_default();

@@ -168,6 +168,10 @@ impl<N: Playable> DemoSession<N> {
                 let result = play.request(&self.client, &request)?;
                 N::describe(play, &result, width)
             }
+            Step::Repeat { requests, .. } => {
+                let take = |request| self.take(Step::Request(request), width);
+                requests.into_iter().map(take).collect::<Result<_, _>>()?
+            }
             Step::As(name) => {
                 self.client = name;
                 String::new()

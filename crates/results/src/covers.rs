@@ -92,7 +92,7 @@ pub const NEGATIVE_ADDITIONS: &str = "negative additions";
 /// One thing that a verdict covers or leaves out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CoverageRow {
-    /// `replication`, a kind of fault, `recovery`, a kind of keys or values, `request TYPE`, a pattern for logs, `dialect NAME` or `kept case PATH`.
+    /// `replication`, a kind of fault, `recovery`, `volume`, a kind of keys or values, `request TYPE`, a pattern for logs, `dialect NAME` or `kept case PATH`.
     pub name: String,
     /// `passed`, `failed`, `does-not-apply`, `not-requested` or `not-tested`.
     pub state: RowState,
@@ -101,7 +101,7 @@ pub struct CoverageRow {
 }
 
 /// The reason of all that a search with a finding has not concluded.
-const ENDED_AT_FINDING: &str = "the search ended at a finding";
+pub(crate) const ENDED_AT_FINDING: &str = "the search ended at a finding";
 
 impl SubjectResult {
     /// All rows of this result, with those of the kept cases of its report.
@@ -115,6 +115,7 @@ impl SubjectResult {
             .filter(is_possible)
             .map(|aspect| self.row_of(aspect));
         aspects
+            .chain([self.volume_row()])
             .chain(self.basis.vocabulary.iter().cloned())
             .chain(self.basis.unproven.iter().cloned())
             .chain(self.log_rows())

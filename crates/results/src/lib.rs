@@ -34,6 +34,7 @@ mod search;
 mod subject;
 #[cfg(feature = "command-line")]
 mod verify;
+mod volume;
 
 pub use basis::{Basis, Condition, NO_VIRTUAL_TIME, Setting};
 pub use covers::{Aspect, CoverageRow, NEGATIVE_ADDITIONS, RowState, grouped};

@@ -240,6 +240,14 @@ impl<N: Nodes, H: DerefMut<Target = N>> Cluster<N, H> {
                 self.nodes.take_clock_used(node);
                 return self.apply_fault(node, NodeFault::ChangeClock { jump_ns, drift_ppm });
             }
+            SimulationEvent::Suspend(duration) => {
+                let jump_ns = duration.0.cast_signed();
+                for node in 0..self.simulation.node_count() {
+                    let drift_ppm = self.simulation.drift_ppm(node);
+                    self.apply_fault(node, NodeFault::ChangeClock { jump_ns, drift_ppm });
+                }
+                return;
+            }
             SimulationEvent::Stop(node) => (node, NodeFault::Stop),
             SimulationEvent::Resume(node) => (node, NodeFault::Resume),
             SimulationEvent::Leave(node) => (node, NodeFault::ChangeMembers(Change::Leave)),

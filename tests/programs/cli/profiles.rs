@@ -16,7 +16,7 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
     if !have("python3") {
         return;
     }
-    for (time, directed_runs) in [("lockstep", 2), ("virtual", 5)] {
+    for (time, directed_runs) in [("lockstep", 3), ("virtual", 6)] {
         let folder = storage_project(&format!("profile-full-{time}"));
         let read = |file: &str| fs::read_to_string(folder.join(file)).unwrap();
         fs::write(folder.join("starts"), "").unwrap();

@@ -112,7 +112,7 @@ fn runs_grow_unless_their_size_is_declared() {
     let bin = "--bin 'python3 -S storage.py KeepsTwentyKeys'";
     report(
         &folder,
-        &format!("sibcheck check {bin} {REGISTER} --runs 8 --ops 100"),
+        &format!("sibcheck check {bin} {REGISTER} --runs 8 --ops 100 --skip-source backlogs"),
         0,
     );
     assert_repeats(

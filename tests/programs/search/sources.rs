@@ -12,11 +12,12 @@ use crate::support::{TEST_NODES, empty_folder, for_each_parallel, have, run_scri
 
 /// A source, its bug as a built-in store, a served store or a test node, and the flags of the check.
 #[rustfmt::skip]
-const BUGS: [(&str, &str, &str); 19] = [
+const BUGS: [(&str, &str, &str); 22] = [
     ("short scenarios", "tombstones.py forgets",
         "--dialect lin-kv+delete --claim eventual --leave-out all,cas --nodes 3 --faults partition --runs 1"),
     ("contention", "faulty:local-timestamps", "--faults partition --runs 1"),
     ("slow writer", "first_runs.py Log skips", "--dialect kafka --faults none --runs 1 --ops 100"),
+    ("slow writer", "own_total.py", "--dialect g-counter --nodes 3 --faults reorder --all-faults-at-once --runs 1 --ops 6"),
     ("bursts", "races/ids.py racy", "--dialect unique-ids --nodes 1 --faults none --runs 4 --ops 30"),
     ("isolated reads", "raft_variants.py ReadsLocallyWhenIdle",
         "--dialect lin-kv --nodes 3 --leave-out all --faults partition --all-faults-at-once --runs 1 --ops 1"),
@@ -39,6 +40,8 @@ const BUGS: [(&str, &str, &str); 19] = [
     ("crash sites", "crashes.py journal checkpoint", "--dialect g-set --nodes 1 --faults crash --runs 4"),
     ("idle periods", "storage.py ExpiresAfterFiveMinutes",
         "--dialect lin-kv --nodes 1 --leave-out all,cas --faults none --runs 4"),
+    ("large values", "thresholds.py saves long-record", "--dialect lin-kv --nodes 1 --leave-out cas --faults stop --runs 1"),
+    ("backlogs", "faulty:large-snapshot-skipped", "--runs 4"),
 ];
 
 #[test]
@@ -53,7 +56,7 @@ fn each_bug_needs_its_source() {
         return;
     }
     for_each_parallel(&BUGS, |(source, bug, flags)| {
-        let folder = empty_folder(&format!("sources-{}", source.replace(' ', "-")));
+        let folder = empty_folder(&format!("sources-{source}-{bug}").replace([' ', '/', ':'], "-"));
         let subject = if bug.starts_with("faulty:") {
             format!("--store {bug}")
         } else if bug.starts_with("sibcheck ") {

@@ -40,11 +40,11 @@ fn unwrapped(output: &Output) -> String {
 }
 
 #[test]
-fn values_that_are_lost_for_their_size_are_found_on_request() {
+fn values_that_are_lost_for_their_size_are_found_with_or_without_the_flag() {
     if !have("python3") {
         return;
     }
-    for (size, code) in [(None, Some(0)), (Some("100000"), Some(1))] {
+    for size in [None, Some("100000")] {
         let arguments = size.map_or(vec![], |size| vec!["--big-values", size]);
         let rest = [
             "--seed",
@@ -57,7 +57,7 @@ fn values_that_are_lost_for_their_size_are_found_on_request() {
             "json",
         ];
         let output = check_picky_store("big", "--forget-big", &[&arguments[..], &rest].concat());
-        assert_eq!(output.status.code(), code, "{}", unwrapped(&output));
+        assert_eq!(output.status.code(), Some(1), "{}", unwrapped(&output));
         let command = report(&output)["command"].as_str().unwrap().to_owned();
         assert_eq!(command.contains("--big-values 100000"), size.is_some());
     }

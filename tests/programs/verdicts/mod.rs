@@ -12,4 +12,5 @@ mod late_nodes;
 mod layouts;
 mod rust_tests;
 mod shortfalls;
+mod volume;
 mod whole_runs;

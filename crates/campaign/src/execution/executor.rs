@@ -11,7 +11,7 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    FaultLevel, ObservedRun, Purpose, RunError, Subject, Tally,
+    FaultLevel, ObservedRun, Purpose, RunError, Subject, Tally, Volume,
     schedule::{ScheduleRequest, Supplier, Task, kind::SourceKind, plan_pool::add_outcomes},
 };
 
@@ -43,7 +43,7 @@ pub(super) struct RunSummary<S: Subject> {
     pub(super) plan: Plan,
     /// Whether it has served, and its history is valid.
     is_valid: bool,
-    /// Its internal faults, if it has passed and no level counts it. Some of these occur in no other runs.
+    /// If it has passed, its volume; and its internal faults if no level counts it, since some occur in no other runs.
     pub(super) uncounted: Tally,
     pub(super) learned: S::Facts,
     /// Its statistics, and its level with the result of this run alone, if it is counted.
@@ -187,7 +187,7 @@ impl<S: Subject> Executor<'_, S> {
             (plan, observed) = smaller;
         }
         let mut unserved = None;
-        if observed.serves_nothing() {
+        if observed.serves_nothing() && !observed.run.has_unread_line() {
             unserved = Some(observed.clone());
             observed.breach = None;
         }
@@ -209,9 +209,13 @@ impl<S: Subject> Executor<'_, S> {
                 uncounted.short_scenarios = plan.keys.len() as u64;
             }
         }
+        let is_finding = observed.is_finding() && !observed.run.has_unread_line();
+        if !is_finding {
+            uncounted.volume = Volume::of(&plan, &observed.run);
+        }
         let is_valid = observed.outcome() == Outcome::Valid && unserved.is_none();
         let shortfalls = observed.run.record.shortfalls.clone();
-        let failure = Some(observed).filter(ObservedRun::is_finding);
+        let failure = is_finding.then_some(observed);
         if let Some(observed) = &failure {
             drop_unreached_steps(&mut plan, observed);
         }
@@ -254,9 +258,13 @@ fn count(
     (tally, level)
 }
 
-/// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
+/// Removes the steps that a time limit or a budget has cut off, so that the plan gives the same run without that limit.
 pub(super) fn drop_unreached_steps(plan: &mut Plan, observed: &ObservedRun) {
-    if observed.breach.is_none() && observed.run.record.cut_short.is_none() {
+    plan.budget = None;
+    if observed.run.record.load_limit.is_some() {
+        observed.run.keep_begun_steps(plan);
+        plan.drop_unused_entries();
+    } else if observed.breach.is_none() && observed.run.record.cut_short.is_none() {
         observed.run.keep_begun_steps(plan);
     }
 }

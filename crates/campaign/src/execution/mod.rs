@@ -463,7 +463,7 @@ impl Campaign {
         // Bounds have no internal faults, and a check of one run has neither a chain nor another run that serves.
         let is_learned = matches!(
             task.supplier.kind(),
-            Some(SourceKind::Aimed | SourceKind::Idle | SourceKind::Short)
+            Some(SourceKind::Aimed | SourceKind::Idle | SourceKind::Short | SourceKind::Large)
         ) || task.parts() > 1
             || failure.observed.serves_nothing()
             || failure

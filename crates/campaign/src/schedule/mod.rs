@@ -13,6 +13,7 @@
 
 mod chains;
 pub(crate) mod kind;
+mod large;
 mod ledger;
 pub(crate) mod plan_pool;
 mod request;
@@ -466,7 +467,7 @@ impl Schedule {
                 .skipped_sources
                 .iter()
                 .any(|name| name == source.name)
-            || !is_reshaped && source.kind != SourceKind::Short && !can_be_directed
+            || source.kind.is_directed() && !can_be_directed
             || self.request.policy.is_small && source.kind != SourceKind::Early
         {
             return Vec::new();
@@ -496,6 +497,7 @@ impl Schedule {
             seed,
             is_first_call,
             first_events: self.first_events[at],
+            volume: self.state.tally.volume,
         };
         if !(source.applies)(&input) {
             return Vec::new();

@@ -80,7 +80,7 @@ impl ScheduleRequest {
     pub(super) fn delay(&self, kind: SourceKind) -> u64 {
         let comes_early = match kind {
             SourceKind::Reshaped => true,
-            SourceKind::Short => !self.is_program,
+            SourceKind::Short | SourceKind::Large => !self.is_program,
             SourceKind::Early => !self.follows_virtual_dialect,
             SourceKind::Directed | SourceKind::Aimed | SourceKind::Idle => false,
         };

@@ -8,7 +8,7 @@ use sibcheck_simulator::{
 };
 
 use super::request::ScheduleRequest;
-use crate::{ObservedFeatures, Planner, SubjectCapabilities};
+use crate::{ObservedFeatures, Planner, SubjectCapabilities, Volume};
 
 /// The input of one call of a source.
 pub(super) struct SourceInput<'a> {
@@ -25,6 +25,8 @@ pub(super) struct SourceInput<'a> {
     pub(super) is_first_call: bool,
     /// The number of messages and timers in the source's first run, once that is over.
     pub(super) first_events: Option<u64>,
+    /// The most data that the earlier runs have held.
+    pub(super) volume: Volume,
 }
 
 impl SourceInput<'_> {

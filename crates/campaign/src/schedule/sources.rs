@@ -5,8 +5,9 @@
 use sibcheck_base::fault_name::FaultName::{Actions, DiskError};
 use sibcheck_simulator::{
     plans::{
-        Plan, Time, condense, delay_retries, directed, hold_messages, race_for_new_keys,
-        replace_disk, schedule_leaders, stall_commits, takeover_reads, values_across_restart,
+        Plan, Time, condense, delay_retries, directed, hold_messages, piled_up_input,
+        race_for_new_keys, replace_disk, schedule_leaders, stall_commits, takeover_reads,
+        values_across_restart,
     },
     scenario::{short::ShortScenarios, sweep::overtaken_messages},
     simulation::{
@@ -16,7 +17,8 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    kind::SourceKind::{self, Aimed, Directed, Early, Idle, Reshaped, Short},
+    kind::SourceKind::{self, Aimed, Directed, Early, Idle, Large, Reshaped, Short},
+    large,
     request::FIRST_ROUNDS,
     source_input::{SourceInput, with_mixed_faults},
 };
@@ -88,10 +90,10 @@ pub(crate) const SOURCES: &[PlanSource] = &[
     },
     PlanSource {
         name: "slow writer", kind: Early, first_calls: [1, 0, 0, 0], weight: 10,
-        effect: "One writer's messages to the services stall, so that others meet its writes half done.",
+        effect: "One writer's messages to the services stall, so that others meet its writes half done. With `reorder`, the last writes at each node then overtake each other.",
         needs: "a service, several nodes and clients, neither `--latency` nor `--rate`",
         applies: |input| input.features.uses_services,
-        plans: |input| input.directed(directed::slow_writer),
+        plans: |input| [directed::slow_writer, directed::overtaken_writes].into_iter().flat_map(|plan| input.directed(plan)).collect(),
     },
     PlanSource {
         name: "bursts", kind: Early, first_calls: [1, 0, 0, 0], weight: 20,
@@ -123,10 +125,10 @@ pub(crate) const SOURCES: &[PlanSource] = &[
     },
     PlanSource {
         name: "piled-up input", kind: Directed, first_calls: [0, 0, 1, 0], weight: 1,
-        effect: "More than 4 KB of requests wait for one node at once.",
+        effect: "80 requests wait for one node at once, and then twice as many, as long as they stay cheap.",
         needs: "runs of at least the usual size, no `--rate`",
         applies: |input| !input.bounds.is_restricted(),
-        plans: |input| input.directed(directed::piled_up_input),
+        plans: |input| input.directed(|bounds, seed| piled_up_input(bounds, seed, input.number)),
     },
     PlanSource {
         name: "new keys", kind: Reshaped, first_calls: [0, 1, 0, 1], weight: 70,
@@ -204,6 +206,20 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         needs: "virtual time; only a program's first such dialect",
         applies: |input| !input.request.follows_virtual_dialect,
         plans: idle_period,
+    },
+    PlanSource {
+        name: "large values", kind: Large, first_calls: [0, 0, 1, 1], weight: 1,
+        effect: "Values of 70 KB and 1 MB are written, and all nodes restart.",
+        needs: "siblings or registers with long texts; runs of at least the usual size; neither real time nor `--rate`",
+        applies: |input| !input.bounds.is_restricted(),
+        plans: large::large_values,
+    },
+    PlanSource {
+        name: "backlogs", kind: Large, first_calls: [0, 0, 0, large::FIRST_BACKLOGS], weight: 30,
+        effect: "One node is cut off, down or not yet started, while another gets thousands of writes.",
+        needs: "a workload whose state grows; runs of at least the usual size; neither real time nor `--rate`",
+        applies: |input| !input.bounds.is_restricted(),
+        plans: large::backlog,
     },
 ];
 

@@ -80,13 +80,14 @@ impl<N: Steppable> SteppedCluster<N> {
             .via
             .unwrap_or_else(|| N::usual_node(self, &request.key));
         let mut plan = self.plan.clone();
-        let acts = plan.acts_of(&request.operation)?;
+        let places = &mut sibcheck_simulator::scenario::Places::of(&plan);
+        let acts = plan.acts_of(&request.operation, places)?;
         let at = self.next()?;
         let mut players = self.players.clone();
         let (player, free) = self.player(client, &mut players)?;
         plan.clients.resize(players.len(), Vec::new());
         let first = plan.clients[player].len();
-        let key = plan.place_key(&request.key);
+        let key = plan.place_key(&request.key, places);
         let mut think_ns = at.since(free);
         for act in acts {
             plan.clients[player].push(PlanStep {

@@ -165,6 +165,8 @@ impl External {
         };
         self.delivered += 1;
         let line = &*self.ids.stamp(line);
+        member.longest_input = member.longest_input.max(line.len() as u64);
+        self.usage.longest_line = self.usage.longest_line.max(member.longest_input);
         let mut lines = Vec::new();
         if self.batched {
             member.needs_settling = true;
@@ -307,6 +309,7 @@ impl External {
             None if self.setup.preempts_threads => Role::PreemptibleNode,
             None => Role::Node,
         };
+        self.members[node as usize].longest_input = 0;
         let mut process = Process::spawn(&launch, &options)?;
         self.status.on_spawn(&launch.name, launch.stderr_file);
         self.recorder.on_spawn(node, &process);

@@ -51,11 +51,14 @@ pub(super) struct Member {
     pub(super) needs_settling: bool,
     /// The lines that it gets before that. They are written at once, or the kernel would decide how many it reads together.
     pub(super) burst: Vec<String>,
+    /// The length of the longest line that its current process has got.
+    pub(super) longest_input: u64,
 }
 
 impl Default for Member {
     fn default() -> Self {
         Self {
+            longest_input: 0,
             process: None,
             framer: Framer::default(),
             initialised: false,

@@ -293,7 +293,8 @@ impl External {
             state_files: Vec::new(),
             starts: 0,
             crashed: Vec::new(),
-            batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
+            batched: (plan.network.together_ns > Nanos::ZERO || plan.has_backlog())
+                && plan.time != Time::Real,
             setup: Setup::default(),
             services: Services::new(plan.network.seed),
             operator_requests: 0,

@@ -64,6 +64,7 @@ impl External {
                 self.usage.free_bytes = self.usage.free_bytes.saturating_add(bytes);
             } else {
                 self.usage.peer_bytes += bytes;
+                self.usage.longest_line = self.usage.longest_line.max(bytes);
             }
         }
     }
@@ -338,6 +339,10 @@ impl External {
         if !self.check_response(node, &body, frame) {
             return;
         }
+        self.usage.longest_read = self
+            .usage
+            .longest_read
+            .max(self.members[node as usize].longest_input);
         let reply_to = parse::id(&body, "in_reply_to");
         let request = if let Some(msg_id) = reply_to {
             match self.request_of(client, msg_id) {

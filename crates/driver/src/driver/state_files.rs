@@ -64,14 +64,14 @@ impl StateFiles {
     /// Notes that the node is about to start, and returns where its tracer is to record the use of files.
     pub(super) fn on_spawn(&mut self) -> FileUse {
         if self.has_begun {
-            self.changed = self.changed_files();
+            self.changed = self.changed_files().values().map(Metadata::ino).gather();
         }
         self.file_use = FileUse::default();
         self.file_use.clone()
     }
 
-    /// The inodes of the files with content that are new or have changed since the clients began.
-    fn changed_files(&self) -> BTreeSet<u64> {
+    /// The files with content that are new or have changed since the clients began.
+    fn changed_files(&self) -> Listing {
         let version = |file: &Metadata| (file.ino(), file.len(), file.modified().ok());
         let mut files = list(&self.folder);
         files.retain(|path, file| {
@@ -79,7 +79,7 @@ impl StateFiles {
                 && file.len() > 0
                 && self.initial.get(path).map(version) != Some(version(file))
         });
-        files.values().map(Metadata::ino).gather()
+        files
     }
 
     fn take_evidence(&self) -> FileEvidence {
@@ -99,13 +99,26 @@ fn list(folder: &Path) -> Listing {
 }
 
 impl External {
-    /// Watches the files of all nodes, which have not started yet.
-    pub(crate) fn watch_files(&mut self) {
+    /// Watches which files change at all nodes, which have not started yet.
+    pub(crate) fn watch_changes(&mut self) {
         let files = self.names.iter().map(|name| StateFiles {
             folder: self.folder.join(name.as_str()),
             ..StateFiles::default()
         });
         self.state_files = files.collect();
+    }
+
+    /// The paths of these files so far, within the folders of their nodes.
+    pub(crate) fn changed_paths(&self) -> BTreeSet<PathBuf> {
+        let begun = self.state_files.iter().filter(|files| files.has_begun);
+        begun
+            .flat_map(|files| files.changed_files().into_keys())
+            .gather()
+    }
+
+    /// Also watches which files are synced and read.
+    pub(crate) fn watch_files(&mut self) {
+        self.watch_changes();
         if let Some(time) = self.time.simulated_mut() {
             // Syncs are tracked only on machines that can lose power.
             time.power_losses = (0..).take(self.names.len()).collect();

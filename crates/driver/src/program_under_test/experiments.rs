@@ -233,7 +233,7 @@ const fn power_loss(node: u32) -> FaultKind {
 }
 
 /// Runs a plan within a time limit, since nodes may start ever more threads.
-fn observe(
+pub(super) fn observe(
     subject: &ProgramUnderTest,
     plan: &Plan,
     watches_files: bool,
@@ -353,6 +353,7 @@ fn persists(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclus
     if facts.file_evidence == FileEvidence::Persisted {
         return Ok(true);
     }
+    subject.watch_for_other_files(facts.changed_paths.clone());
     if !run
         .operations()
         .any(|operation| operation.is_write && operation.status == Status::Ok)

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
     sync::Arc,
 };
 
@@ -47,6 +48,8 @@ pub struct ProgramFacts {
     pub(super) real_time_because: Option<String>,
     /// The longest wait beyond the usual one after which the nodes have converged or served.
     pub(super) needed_wait: Nanos,
+    /// See [`sibcheck_simulator::nodes::Usage::longest_read`].
+    pub(super) longest_read: u64,
     /// The behaviours of the latest run, if they were requested.
     pub(super) behaviours: Option<Behaviours>,
     pub(super) crash_sites: CrashSites,
@@ -62,6 +65,8 @@ pub struct ProgramFacts {
     pub(super) watches_files: bool,
     /// What such a run has seen.
     pub(super) file_evidence: FileEvidence,
+    /// The files that have changed in the latest run, if it was watched.
+    pub(super) changed_paths: BTreeSet<PathBuf>,
     /// Whether the next run keeps its trace even if it passes.
     pub(super) is_watched: bool,
 }
@@ -73,6 +78,7 @@ impl ProgramFacts {
             tolerated: self.tolerated.without_counts().into(),
             real_time_because: self.real_time_because.clone(),
             needed_wait: self.needed_wait,
+            longest_read: self.longest_read,
             date: self.date,
             is_probe: self.is_probe,
             watches_files: self.watches_files,
@@ -90,6 +96,7 @@ impl ProgramFacts {
                     * (START_COST + plan.operations() as u64 * EVENTS_PER_OPERATION)
             },
             needed_wait: run.needed_wait,
+            longest_read: nodes.usage.longest_read,
             actions: nodes.internal.offered.clone(),
             // Of the responses to an action, the one without an error comes first.
             action_errors: nodes.internal.responses.iter().rev().cloned().gather(),
@@ -98,6 +105,7 @@ impl ProgramFacts {
             sent: nodes.sent.clone(),
             uses_services: nodes.used_services(),
             file_evidence: nodes.take_file_evidence(),
+            changed_paths: nodes.changed_paths(),
             first_error: nodes.first_error.clone(),
             leaks: nodes.leaks().cloned().unwrap_or_default(),
             ..Self::default()
@@ -123,12 +131,14 @@ impl ProgramFacts {
         self.delivered += run.delivered;
         self.cost += run.cost;
         self.needed_wait = self.needed_wait.max(run.needed_wait);
+        self.longest_read = self.longest_read.max(run.longest_read);
         self.timers_fired += run.timers_fired;
         add_counts(&mut self.sent, &run.sent);
         self.has_opaque_clock |= run.has_opaque_clock;
         self.has_threads |= run.has_threads;
         self.uses_services |= run.uses_services;
         self.file_evidence = self.file_evidence.max(run.file_evidence);
+        self.changed_paths = run.changed_paths;
         self.first_error = self.first_error.take().or(run.first_error);
         self.leaks.add(&run.leaks);
         self.crash_sites.merge(run.crash_sites);

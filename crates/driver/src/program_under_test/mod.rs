@@ -7,6 +7,7 @@ mod crash_sites;
 mod dates;
 mod experiments;
 mod facts;
+mod late_files;
 mod log_checks;
 mod logging;
 mod outside_state;
@@ -74,6 +75,8 @@ pub struct ProgramUnderTest {
     pub probe_deaths: ProbeDeaths,
     /// See [`Subject::take_failed_probe`].
     failed_probe: Mutex<Option<Plan>>,
+    /// What its runs have done to files, if the probe of persistence has seen none that is synced or read.
+    late_files: Mutex<Option<late_files::LateFiles>>,
     /// The patterns for the logs of its runs. Experiments have none: the runs have their faults, too.
     pub log_checks: LogChecks,
     logging: Option<Logging>,
@@ -115,6 +118,7 @@ impl ProgramUnderTest {
             setup: Setup::of_program(),
             probe_deaths: ProbeDeaths::default(),
             failed_probe: Mutex::default(),
+            late_files: Mutex::default(),
             log_checks: LogChecks::default(),
             logging: None,
             is_annotated: false,

@@ -24,7 +24,7 @@ use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, Time},
-    runner::{self, FailedWait, RecordedRun, Recording, WaitEnd},
+    runner::{self, FailedWait, LoadLimit, RecordedRun, Recording, WaitEnd},
     simulation::Nanos,
     with_schema,
     workloads::Workload,
@@ -144,6 +144,8 @@ impl ProgramUnderTest {
         nodes.use_machine(&machine, plan, is_probe);
         if known.watches_files {
             nodes.watch_files();
+        } else if purpose == Purpose::Search && self.watches_for_files() {
+            nodes.watch_changes();
         }
         nodes.check_logs(if is_probe {
             &[]
@@ -154,6 +156,7 @@ impl ProgramUnderTest {
         nodes.fault_rules.checks_recovery = self.checks_recovery.load(Ordering::Relaxed);
         nodes.fault_rules.needs_no_quorum = self.setup.needs_no_quorum;
         nodes.setup = self.setup(plan);
+        nodes.usage.longest_read = known.longest_read;
         nodes.usage.free_bytes = if self.is_replay {
             u64::MAX
         } else {
@@ -264,7 +267,9 @@ impl ProgramUnderTest {
         let node_names = recorded.history.nodes.clone();
         let mut run = check_run::<W>(plan, recorded)?;
         let is_search = purpose == Purpose::Search;
+        note_unread_line(plan, &nodes, breach.as_ref(), &mut run);
         if is_search {
+            self.note_changed_files(&run, &counts.changed_paths);
             let sites = &mut stats.crash_sites;
             sites.add_run(plan, &run, &nodes.file_operations, counts.cost);
         }
@@ -309,7 +314,7 @@ impl ProgramUnderTest {
         stats.merge(counts);
         let node_failed = !is_interrupted
             && matches!(&breach, Some(Breach::Node(failure)) if failure.kind() != FailureKind::Restless && failure.blame() == Blame::Node);
-        let keeps_folder = is_search && node_failed;
+        let keeps_folder = is_search && node_failed && !run.has_unread_line();
         if !keeps_folder {
             breach = breach.map(Breach::without_place);
             remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
@@ -373,6 +378,14 @@ fn gravest(
     }
 }
 
+/// Marks a run with a budget in which a node has died or fallen silent after a line that the program need not read.
+fn note_unread_line(plan: &Plan, nodes: &External, breach: Option<&Breach>, run: &mut CheckedRun) {
+    let has_stopped = matches!(breach, Some(Breach::Node(_))) || !has_complete_final_reads(run);
+    if plan.budget.is_some() && nodes.usage.has_unread_line() && has_stopped {
+        run.record.load_limit = Some(LoadLimit::UnreadLine);
+    }
+}
+
 /// Adds the situations that limit or extend what a run has shown.
 fn add_situations(run: &mut runner::Run, nodes: &mut External) {
     run.facts
@@ -388,8 +401,13 @@ fn add_situations(run: &mut runner::Run, nodes: &mut External) {
 
 /// Whether all final reads of a run have succeeded, and none is wrong.
 fn has_converged(run: &CheckedRun) -> bool {
+    !run.violates(None) && has_complete_final_reads(run)
+}
+
+/// Whether no final read of a run has failed.
+fn has_complete_final_reads(run: &CheckedRun) -> bool {
     let mut final_reads = run.operations().skip(run.record.first_final_read);
-    !run.violates(None) && final_reads.all(|read| read.status == Status::Ok)
+    final_reads.all(|read| read.status == Status::Ok)
 }
 
 fn io_error(what: &str, folder: &Path, error: &io::Error) -> RunError {

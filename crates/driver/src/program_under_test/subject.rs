@@ -205,6 +205,7 @@ impl Subject for ProgramUnderTest {
         let mut stats = lock(&self.stats);
         stats.merge_action_errors(&run);
         stats.needed_wait = stats.needed_wait.max(run.needed_wait);
+        stats.longest_read = stats.longest_read.max(run.longest_read);
         stats.crash_sites.merge_directed(run.crash_sites);
     }
 

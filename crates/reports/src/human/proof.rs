@@ -21,6 +21,9 @@ const LAST_OPERATIONS: usize = 10;
 /// A longer scenario is only in its file.
 const MAX_SCENARIO_LINES: usize = 20;
 
+/// The same in bytes, since one line may have a large value.
+const MAX_SCENARIO_BYTES: usize = 4_000;
+
 /// The whole proof of a finding: what is wrong, the operations that show it, and where it is saved.
 pub(super) fn write_proof(
     out: &mut String,
@@ -142,7 +145,7 @@ fn write_scenario(out: &mut String, proof: &Proof, result: &SubjectResult) -> fm
         return Ok(());
     };
     let mut label = "scenario";
-    if text.lines().count() <= MAX_SCENARIO_LINES {
+    if text.lines().count() <= MAX_SCENARIO_LINES && text.len() <= MAX_SCENARIO_BYTES {
         for line in text.lines() {
             writeln!(out, "  {:<12}{}", std::mem::take(&mut label), Outside(line))?;
         }

@@ -46,6 +46,12 @@ pub(super) fn write_success(out: &mut String, report: &Report, width: usize) -> 
         if let (Some(_), passed @ 1..) = (&result.program, result.tally.short_scenarios) {
             add("passed", &count(passed, "short scenario"))?;
         }
+        let volume = result.volume_row();
+        if volume.state == RowState::Passed
+            && (result.program.is_some() || report.subjects.len() == 1)
+        {
+            add(&volume.name, &volume.detail)?;
+        }
         let vocabulary = result.basis.vocabulary.iter();
         for passed in vocabulary.filter(|row| row.state == RowState::Passed) {
             add("passed", &passed.name)?;

@@ -90,6 +90,8 @@ pub struct InProcess<W: Workload, N: Serves<W>> {
     past_load: Load,
     /// The total size of the messages between nodes, if their store reports it.
     bytes: Option<u64>,
+    /// See [`Usage::rewrites`].
+    rewrites: u64,
     states: Option<StateLog>,
 }
 
@@ -105,6 +107,9 @@ struct HostedNode<N: StoreNode> {
 
 /// The name of the total message size in reports.
 const MESSAGE_BYTES: &str = "bytes of these messages, as JSON";
+
+/// A disk with no more records than this has the whole state of its node in one of them.
+const MAX_RECORDS_OF_WHOLE_STATE: usize = 2;
 
 /// Adds counts that always come in the same order.
 fn add_counts(all: &mut Vec<(&'static str, u64)>, counts: Vec<(&'static str, u64)>) {
@@ -155,6 +160,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             past_situations: Vec::new(),
             past_load: Load::default(),
             bytes: None,
+            rewrites: 0,
             states: None,
         }
     }
@@ -183,6 +189,13 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
                 .store
                 .state_for_diagrams(&self.recorder);
             states.record(self.now, node, state.into_iter().gather());
+        }
+        if self.nodes[node as usize].disk.records() <= MAX_RECORDS_OF_WHOLE_STATE {
+            let persists = self
+                .effects
+                .iter()
+                .filter(|effect| matches!(effect, sibcheck_stores::Effect::Persist(..)));
+            self.rewrites += persists.count() as u64;
         }
         let Self {
             nodes,
@@ -418,6 +431,8 @@ impl<W: Workload, N: Serves<W>> Nodes for InProcess<W, N> {
     fn usage(&self) -> Usage {
         Usage {
             bytes: self.bytes.unwrap_or(0),
+            peer_bytes: self.bytes.unwrap_or(0),
+            rewrites: self.rewrites,
             ..Usage::default()
         }
     }

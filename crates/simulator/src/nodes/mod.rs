@@ -118,8 +118,14 @@ pub struct Usage {
     pub bytes: u64,
     /// How many of them do not count towards the run's limit.
     pub free_bytes: u64,
-    /// How many of them a program has sent to peers or services.
+    /// How many of them the nodes have sent to peers or services.
     pub peer_bytes: u64,
+    /// The longest line that was sent to a program's node, whether it arrived or not.
+    pub longest_line: u64,
+    /// The longest line after which a node of the program has still responded, in this run or an earlier one.
+    pub longest_read: u64,
+    /// How often a node in this process has saved its whole state as one record.
+    pub rewrites: u64,
     /// The timers that have fired in virtual time.
     pub timers: u64,
     /// Whether only the run's verdict is wanted, so that even a cheap run ends at its violation.

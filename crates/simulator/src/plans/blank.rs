@@ -26,6 +26,8 @@ impl Plan {
             settle_ns: Nanos::ZERO,
             scenario_ns: None,
             parts: Vec::new(),
+            budget: None,
+            in_bulk: false,
             clients: Vec::new(),
             faults: Vec::new(),
             expect: None,

@@ -5,7 +5,7 @@ use sibcheck_checkers::{Claim, collections::Call};
 use super::{
     Conditions, DataKind, DataKinds, Plan, PlanStep, SeededChoices, Shape, Table, Time,
     durability::expose_losses,
-    generate::{LOCAL, MAX_HEALTHY_LATENCY, generate_mix},
+    generate::{LOCAL, LONG_TIMEOUT, MAX_HEALTHY_LATENCY, generate_mix},
     leaders::RECOVERIES_TO_START,
     restarts::{AfterRestart, Ending},
     rotation::in_order_of_time,
@@ -41,25 +41,25 @@ const DRAWN_BEFORE_RESTART: u32 = 4 * OPERATIONS_BEFORE_RESTART;
 const SLOW_WRITER_OPERATIONS: (u32, u32) = (6, 300);
 
 /// The latency of its fast messages, and that of a link on which three messages in ten stall.
-const FAST: Nanos = Nanos::from_micros(100);
+pub(super) const FAST: Nanos = Nanos::from_micros(100);
 const STALLING: Latency = Latency::SeldomLate {
     max_ns: FAST,
     late_ns: MAX_HEALTHY_LATENCY,
     late_ppm: 300_000,
 };
 
+/// The writes at each node whose messages to the services overtake each other.
+const OVERTAKING_WRITES: u32 = 5;
+
 /// The pause of the other clients. They complete a few operations during a stall.
 const PAUSE_BESIDE_STALLS: Nanos = Nanos::from_millis(8);
-
-/// So many requests have more than 4 KB in any dialect.
-const PILED_UP_REQUESTS: u32 = 80;
 
 /// A plan on one key, with plain values, a fast network and no faults.
 pub(super) fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
     on_fast_network(&plain_bounds(shape, operations), seed)
 }
 
-fn plain_bounds(shape: &Shape, operations: u32) -> Shape {
+pub(super) fn plain_bounds(shape: &Shape, operations: u32) -> Shape {
     Shape {
         faults: Vec::new(),
         bursts: false,
@@ -76,7 +76,7 @@ fn plain_bounds(shape: &Shape, operations: u32) -> Shape {
     }
 }
 
-fn on_fast_network(shape: &Shape, seed: u64) -> Plan {
+pub(super) fn on_fast_network(shape: &Shape, seed: u64) -> Plan {
     let mut plan = generate_mix(shape, true, &mut SeededChoices::new(seed), String::new());
     plan.network.node_latency = LOCAL;
     plan.network.links.clear();
@@ -150,47 +150,6 @@ pub fn bursts(shape: &Shape, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
-/// A plan in which more than 4 KB of requests wait for one node at once, which fills the usual buffers of input.
-pub fn piled_up_input(shape: &Shape, seed: u64) -> Option<Plan> {
-    let bounds = Shape {
-        bursts: true,
-        ..plain_bounds(shape, 2 * PILED_UP_REQUESTS)
-    };
-    let mut plan = on_fast_network(&bounds, seed);
-    plan.network.client_latency = Latency::Constant { ns: FAST };
-    let steps = std::mem::take(&mut plan.clients).concat();
-    let (mut writes, reads): (Vec<_>, Vec<_>) = steps
-        .into_iter()
-        .partition(|step| step.act.alone().is_some());
-    // Reads do not contend, unless each needs consensus without a leader. Some workloads have none.
-    let has_rivals =
-        shape.workload() == WorkloadName::Registers && shape.nodes > 1 && !shape.has_leader();
-    let first = writes.pop()?;
-    let pile = reads
-        .iter()
-        .cycle()
-        .chain(&writes)
-        .take(PILED_UP_REQUESTS as usize);
-    let start = start_time(shape);
-    let node = narrow(seed % u64::from(plan.nodes));
-    let alone = |step: &PlanStep, think_ns| PlanStep {
-        think_ns,
-        node,
-        act: step.act.alone().unwrap_or(step.act),
-        ..step.clone()
-    };
-    plan.clients.push(vec![alone(&first, start)]);
-    for step in pile {
-        let mut step = alone(step, start + MAX_HEALTHY_LATENCY);
-        if has_rivals {
-            step.key = plan.add_key()?;
-        }
-        plan.clients.push(vec![step]);
-    }
-    plan.drop_unused_values();
-    Some(plan)
-}
-
 /// A plan in which one node only writes, and stalls between its requests to the services. Meanwhile the others use the same key,
 /// and so meet its writes half done. `None` if the bounds allow no such load.
 pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
@@ -227,6 +186,57 @@ pub fn slow_writer(shape: &Shape, seed: u64) -> Option<Plan> {
             (step.node, step.think_ns) = (node, std::mem::take(&mut start) + pause);
         }
     }
+    Some(plan)
+}
+
+/// A plan in which several clients write at each node at once, and the messages of their handlers to the services overtake each
+/// other. No later write repairs what the overtaken ones destroy. `None` unless the bounds allow that.
+pub fn overtaken_writes(shape: &Shape, seed: u64) -> Option<Plan> {
+    let Conditions { rate, latency, .. } = shape.conditions;
+    if !shape.faults.contains(&FaultName::Reorder)
+        || shape.clients < 2
+        || rate.is_some()
+        || latency.is_some()
+    {
+        return None;
+    }
+    let mut plan = plain_plan(shape, seed, Shape::OPERATIONS);
+    plan.network.client_latency = Latency::Constant { ns: FAST };
+    let latency = Latency::Uniform {
+        min_ns: Nanos::ZERO,
+        max_ns: MAX_HEALTHY_LATENCY,
+    };
+    plan.network.links = (0..plan.nodes)
+        .map(|node| Link {
+            from: node,
+            to: node,
+            latency,
+        })
+        .collect();
+    plan.timeout_ns = plan.timeout_ns.max(LONG_TIMEOUT);
+    plan.settle_ns = plan.settle_ns + MAX_HEALTHY_LATENCY.times(4);
+    let steps = std::mem::take(&mut plan.clients).concat();
+    let writes = steps.into_iter().filter_map(|step| {
+        Some(PlanStep {
+            act: step.act.alone()?,
+            ..step
+        })
+    });
+    let think_ns = start_time(shape);
+    for (client, step) in (0..plan.nodes * OVERTAKING_WRITES).zip(writes) {
+        let node = client % plan.nodes;
+        plan.clients.push(vec![PlanStep {
+            think_ns,
+            node,
+            ..step
+        }]);
+    }
+    plan.faults.push(Fault {
+        what: FaultKind::Reorder,
+        begin_ns: Nanos::ZERO,
+        end_ns: think_ns + LONG_TIMEOUT,
+    });
+    plan.drop_unused_values();
     Some(plan)
 }
 
@@ -541,7 +551,7 @@ mod tests {
                 unusual_values(&shape, seed),
                 super::super::values_across_restart(&shape, seed),
                 isolated_reads(&shape, seed),
-                piled_up_input(&shape, seed),
+                super::super::piled_up_input(&shape, seed, 0),
             ];
             for (count, plan) in counts.iter_mut().zip(plans) {
                 if let Some(plan) = plan {

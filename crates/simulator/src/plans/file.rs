@@ -163,7 +163,7 @@ mod tests {
         let message = |edit: &dyn Fn(&mut Plan)| read(edit).unwrap_err().to_string();
         assert_eq!(
             message(&|plan| plan.keys.clear()),
-            "the number of keys is 0, but must be between 1 and 10000"
+            "the number of keys is 0, but must be between 1 and 500000"
         );
         assert_eq!(
             message(&|plan| plan.keys[2] = plan.keys[0].clone()),

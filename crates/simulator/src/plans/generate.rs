@@ -255,6 +255,8 @@ fn generate_of<W: Workload>(
         settle_ns: Nanos::ZERO,
         scenario_ns: None,
         parts: Vec::new(),
+        budget: None,
+        in_bulk: false,
         network,
         topology: shape.conditions.topology,
         clients,

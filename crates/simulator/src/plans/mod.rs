@@ -29,6 +29,7 @@ mod machine;
 mod many_siblings;
 mod migrate;
 mod neighbours;
+mod piles;
 mod reshape;
 pub mod restarts;
 mod rotation;
@@ -65,6 +66,7 @@ pub use localhost_ports::{InvalidPorts, LocalhostPorts};
 pub use log_patterns::{LogPattern, LogRule};
 pub use machine::{Date, Machine, Variables};
 pub use neighbours::neighbours;
+pub use piles::piled_up_input;
 pub use reshape::{
     condense, delay_retries, hold_messages, race_for_new_keys, replace_disk, stall_commits,
 };
@@ -77,7 +79,7 @@ pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
 pub use takeover::takeover_reads;
-pub(crate) use validation::MAX_TIME_NS;
+pub(crate) use validation::{MAX_SUSPENSION, MAX_TIME_NS};
 pub use values_across_restart::values_across_restart;
 pub use vocabulary::{DataKind, DataKinds, Table, UnknownKind};
 
@@ -98,6 +100,12 @@ use crate::{
         collections::{Messages, TransactionOptions},
     },
 };
+
+/// The least time between two steps of a scenario.
+pub(crate) const SCENARIO_PAUSE: Nanos = Nanos::from_micros(1);
+
+/// A scenario with more requests than this may have a backlog.
+pub(crate) const MANY_REQUESTS: usize = 32;
 
 /// A complete description of one run. `file.rs` writes it, and `migrate.rs` reads it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -144,9 +152,16 @@ pub struct Plan {
     /// is in flight, so each step begins when those before it have ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scenario_ns: Option<Nanos>,
+    /// Whether that scenario was written with many requests of one client; see [`Plan::has_backlog`].
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub in_bulk: bool,
     /// The later parts of a [chain](Plan::chain).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Part>,
+    /// If the plan is to go only as far as its requests stay cheap, how many events they may cost beyond that. A failing plan
+    /// keeps only the steps that have begun, so a saved one has no budget.
+    #[serde(skip)]
+    pub budget: Option<u64>,
     /// What each client does, one operation after the other.
     pub clients: Vec<Vec<PlanStep>>,
     /// The faults.
@@ -206,6 +221,12 @@ impl Plan {
     /// Whether it is the plan of a scenario; see [`Plan::scenario_ns`].
     pub const fn is_scenario(&self) -> bool {
         self.scenario_ns.is_some()
+    }
+
+    /// Whether it is a scenario with more requests than a reader follows one by one. Messages that arrive together are then
+    /// delivered together, the final reads overlap, and shrinking goes by counts.
+    pub fn has_backlog(&self) -> bool {
+        self.in_bulk && self.operations() > MANY_REQUESTS
     }
 
     /// Whether clients use several keys. If not, there is a single object.

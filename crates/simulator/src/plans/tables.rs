@@ -54,9 +54,14 @@ impl Plan {
         let mut plan = self.clone();
         plan.clients
             .retain(|steps| steps.iter().all(|step| step.keys() == [key]));
-        plan.drop_unused_keys();
-        plan.drop_unused_values();
+        plan.drop_unused_entries();
         plan
+    }
+
+    /// Drops the keys and the values that no step uses.
+    pub fn drop_unused_entries(&mut self) {
+        self.drop_unused_keys();
+        self.drop_unused_values();
     }
 
     /// Drops the keys that no step uses. If no key is left, adds a plain one.

@@ -7,6 +7,8 @@ use crate::simulation::{FaultKind, Nanos};
 
 /// The most nodes, keys or operations; no machine could finish larger runs.
 const MAX_NODES: u32 = 100;
+const MAX_KEYS: u32 = 500_000;
+/// The most keys of a random plan. Transactions can name only 65,536.
 pub(super) const MAX_PLAN_KEYS: u32 = 10_000;
 /// The longest key, and the longest JSON text of a value, in bytes. Programs should not have to read longer
 /// lines.
@@ -14,6 +16,8 @@ const MAX_KEY_BYTES: usize = 10_000;
 const MAX_VALUE_BYTES: usize = 1_000_000;
 /// The longest time, an hour of virtual time. A longer one is probably a mistake.
 pub(crate) const MAX_TIME_NS: u64 = 3_600_000_000_000;
+/// The longest suspension of the machines, which takes no virtual time.
+pub(crate) const MAX_SUSPENSION: Nanos = Nanos(3_650 * 24 * MAX_TIME_NS);
 
 /// The most that a clock may drift, in parts per million.
 const MAX_DRIFT_PPM: u64 = 500_000;
@@ -114,7 +118,7 @@ fn check_claim(plan: &Plan) -> Result<(), PlanError> {
 fn validate(plan: &Plan) -> Result<(), PlanError> {
     check("nodes".into(), plan.nodes.into(), 1, MAX_NODES.into())?;
     let keys = plan.keys.len() as u64;
-    check("the number of keys".into(), keys, 1, MAX_PLAN_KEYS.into())?;
+    check("the number of keys".into(), keys, 1, MAX_KEYS.into())?;
     check_table(
         "keys",
         plan.keys.iter().map(|key| key.as_str().to_owned()),
@@ -274,6 +278,14 @@ fn check_faults(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
             )?;
             let drift = drift_ppm.unsigned_abs().into();
             check(place("what.drift_ppm"), drift, 0, MAX_DRIFT_PPM)?;
+        }
+        if let FaultKind::Suspend { duration_ns } = fault.what {
+            check(
+                place("what.duration_ns"),
+                duration_ns.0,
+                0,
+                MAX_SUSPENSION.0,
+            )?;
         }
         if let FaultKind::OldDisk { age_ns, .. } = fault.what {
             check(place("what.age_ns"), age_ns.0, 0, MAX_TIME_NS)?;

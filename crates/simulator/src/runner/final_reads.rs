@@ -1,8 +1,8 @@
 //! Ends a run: lets the healed cluster settle, and repeats the final reads for as long as more time may help.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use sibcheck_checkers::{Claim, Invariant, history::Status};
+use sibcheck_checkers::{Claim, history::Status};
 
 use super::{Alarm, FailedWait, RunStage, Runner, WaitEnd, Work, index};
 use crate::{
@@ -25,6 +25,8 @@ pub(super) struct Round {
     pub(super) is_silent: bool,
     /// Whether its reads no longer wait for each other.
     pub(super) overlaps: bool,
+    /// The number of clients that share the keys at each node.
+    pub(super) lanes: usize,
     /// The reads at each node in it, and in the silent rounds just before it.
     reads: u32,
     /// The nodes that have responded in it.
@@ -41,22 +43,35 @@ impl Round {
     }
 }
 
-/// The results of the final reads by key and node, `None` for a read that failed.
+/// The results of the final reads of one key by node, `None` for a read that failed.
+type Reads = BTreeMap<u32, Option<String>>;
+
+/// The results of the latest final reads of each key.
 #[derive(Default, PartialEq)]
-pub(super) struct FinalReadResults(BTreeMap<(u32, u32), Option<String>>);
+pub(super) struct FinalReadResults(BTreeMap<u32, Reads>);
 
 impl FinalReadResults {
     /// Whether every read succeeded.
     fn are_complete(&self) -> bool {
-        self.0.values().all(Option::is_some)
+        self.0.values().flat_map(Reads::values).all(Option::is_some)
     }
 
     /// Whether every read succeeded, and all nodes returned the same value for each key.
-    fn agree(&self) -> bool {
-        let mut by_key = BTreeMap::new();
-        self.0.iter().all(|((key, _), value)| {
-            value.is_some() && *by_key.entry(key).or_insert(value) == value
-        })
+    pub(super) fn agree(&self) -> bool {
+        self.differing_keys().next().is_none()
+    }
+
+    /// The keys for which a read failed, or two nodes returned different values.
+    pub(super) fn differing_keys(&self) -> impl Iterator<Item = u32> {
+        let differs = |reads: &Reads| {
+            reads
+                .values()
+                .any(|value| value.is_none() || Some(value) != reads.values().next())
+        };
+        self.0
+            .iter()
+            .filter(move |(_, reads)| differs(reads))
+            .map(|(key, _)| *key)
     }
 }
 
@@ -129,13 +144,20 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             !self.cluster.capabilities.has_relayed_sockets()
                 && self.cluster.simulation.traffic().sent == self.sent_before_settling
         };
-        self.first_final_read = self.history.operations.len();
+        let repeated = self.keys_to_repeat();
+        let reads_each_key_once = repeated.is_none() && self.reads_each_key_once();
+        let keys: VecDeque<u32> = if let Some(keys) = repeated {
+            keys.into_iter().collect()
+        } else {
+            self.first_final_read = self.history.operations.len();
+            (0..self.keys_in_use()).collect()
+        };
         self.clients.clear();
-        let keys = index(self.plan.keys.len());
         self.round = Round {
-            is_silent: keys > 0,
+            is_silent: !keys.is_empty(),
             overlaps: false,
-            reads: keys
+            lanes: self.final_read_lanes().min(keys.len()).max(1),
+            reads: index(keys.len())
                 + if self.round.is_silent {
                     self.round.reads
                 } else {
@@ -144,11 +166,14 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             responders: BTreeSet::new(),
         };
         for node in 0..self.plan.nodes {
-            if !self.internal.has_given_up(node) {
-                self.add_client(Work::FinalReads {
-                    node,
-                    keys: 0..keys,
-                });
+            if self.internal.has_given_up(node) {
+                continue;
+            }
+            let is_own = |key: &u32| !reads_each_key_once || key % self.plan.nodes == node;
+            for lane in 0..self.round.lanes {
+                let own = keys.iter().copied().filter(is_own);
+                let keys = own.skip(lane).step_by(self.round.lanes).collect();
+                self.add_client(Work::FinalReads { node, keys });
             }
         }
         self.begin_stage();
@@ -188,7 +213,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         let mut reads = Vec::new();
         for client in &mut self.clients {
             if let Work::FinalReads { node, keys } = &mut client.work {
-                reads.extend(keys.map(|key| (*node, key)));
+                reads.extend(keys.drain(..).map(|key| (*node, key)));
             }
         }
         let waiting = self
@@ -202,7 +227,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             let at = self.cluster.simulation.now() + interval.times(number);
             self.add_client(Work::FinalReads {
                 node,
-                keys: key..key + 1,
+                keys: [key].into(),
             });
             self.cluster
                 .simulation
@@ -235,6 +260,12 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         }
         if self.cluster.nodes.processes().is_none() {
             self.stage = RunStage::Done;
+            if self.plan.has_backlog() {
+                let results = self.final_read_results();
+                if let Some(pause) = self.pause_to_catch_up(&results) {
+                    self.read_again_after(pause, results);
+                }
+            }
             return;
         }
         let results = self.final_read_results();
@@ -288,7 +319,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         if let Some(grace) = grace {
             return self.settle_again(grace);
         }
-        self.demote_final_reads();
+        self.demote_repeated_reads();
         self.settle(self.plan.settle_ns);
         self.between_before_settling = None;
     }
@@ -310,19 +341,30 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         if !would_accuse {
             limits.longest = Nanos::ZERO;
         }
-        match self.next_pause_between_reads(limits, results.are_complete()) {
+        let pause = match self.next_pause_between_reads(limits, results.are_complete()) {
+            Err(failed) if !self.has_single_round() => {
+                self.pause_to_catch_up(&results).ok_or(failed)
+            }
+            pause => pause,
+        };
+        match pause {
             Ok(pause) => {
                 self.has_lagged = would_accuse;
                 if would_accuse {
                     self.announce_long_wait();
                 }
-                self.previous_results = Some(results);
-                self.demote_final_reads();
                 self.cluster.simulation.speed_up();
-                self.settle(pause);
+                self.read_again_after(pause, results);
             }
             Err(failed) => self.failed_wait = would_accuse.then_some(failed),
         }
+    }
+
+    /// Repeats the final reads that have had these results, after a pause.
+    fn read_again_after(&mut self, pause: Nanos, results: FinalReadResults) {
+        self.previous_results = Some(results);
+        self.demote_repeated_reads();
+        self.settle(pause);
     }
 
     /// The next pause of the long wait, unless further reads could hide what complete ones have shown.
@@ -350,8 +392,10 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         let (mut history, channels) = (self.history.clone(), self.channels());
         self.client_state
             .attach_observations(&mut history, channels);
-        let violated = self.client_state.violations(&history);
-        violated.into_iter().any(Invariant::needs_convergence)
+        let mut violated = self.client_state.violations(&history);
+        violated.retain(|(invariant, _)| invariant.needs_convergence());
+        self.lagging_keys = violated.iter().filter_map(|(_, key)| *key).collect();
+        !violated.is_empty()
     }
 
     /// Whether a node has responded to none of its final reads.
@@ -407,30 +451,28 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
 
     /// Sends what the nodes' timers produced, lets the cluster settle, and repeats the final reads.
     fn settle_again(&mut self, grace: Grace<N::Message>) {
-        self.demote_final_reads();
+        self.demote_repeated_reads();
         self.send_all(grace.outputs);
         self.settle(self.plan.settle_ns + grace.settle);
     }
 
     /// Turns the last round of final reads into ordinary reads.
     pub(super) fn demote_final_reads(&mut self) {
-        let first = self.first_final_read.min(self.history.operations.len());
         if self.stage == RunStage::FinalReads || self.previous_results.is_some() {
             self.client_state
-                .demote_final_reads(&mut self.history.operations[first..]);
+                .demote_final_reads(&mut self.history.operations);
         }
     }
 
     /// The results of the last final reads. O(final reads).
     fn final_read_results(&self) -> FinalReadResults {
         let final_reads = self.history.operations[self.first_final_read..].iter();
-        let results = final_reads.map(|read| {
+        let mut all = FinalReadResults::default();
+        for read in final_reads {
             let value = (read.status == Status::Ok)
                 .then(|| self.client_state.final_read_result(&read.action));
-            ((read.key, read.node), value)
-        });
-        let mut all = FinalReadResults::default();
-        all.0.extend(results);
+            all.0.entry(read.key).or_default().insert(read.node, value);
+        }
         all
     }
 

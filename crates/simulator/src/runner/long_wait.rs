@@ -14,7 +14,7 @@ use crate::{
 const MIN_COST_LEFT_DIVISOR: u64 = 10;
 
 /// So many bytes between nodes take about as much CPU time as one event.
-const BYTES_PER_EVENT: u64 = 1_024;
+pub(super) const BYTES_PER_EVENT: u64 = 1_024;
 
 /// The events of an operation itself: its start, its request, its response and its timeout. They are no cost of waiting.
 const EVENTS_PER_OPERATION: u64 = 4;

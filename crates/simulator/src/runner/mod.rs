@@ -9,7 +9,10 @@
 
 mod agenda;
 mod behaviours;
+mod budget;
+mod catching_up;
 mod cost;
+mod fault_records;
 mod final_reads;
 mod inspection;
 mod internal_faults;
@@ -20,23 +23,25 @@ mod requests;
 mod shortfall;
 
 pub use behaviours::Behaviours;
+pub use budget::LoadLimit;
 pub use long_wait::{FailedWait, WaitEnd};
 pub use recording::Recording;
 pub use recovery::Stall;
 pub use shortfall::{LogLoss, Shortfall};
 
-use std::{collections::BTreeSet, ops::Range};
+use std::collections::{BTreeSet, VecDeque};
 
 use compact_str::format_compact;
 use sibcheck_base::interrupt::Grace;
 use sibcheck_checkers::{
     Object,
-    history::{self, Action, Actions as _, Header, History, OpId, Operation, Party, Status},
+    history::{Action, Actions as _, Header, History, OpId, Operation, Status},
 };
 use sibcheck_stores::Load;
 
 use self::{
     agenda::Agenda,
+    fault_records::history_faults,
     final_reads::{FinalReadResults, Round},
     internal_faults::InternalFaults,
     long_wait::LongWait,
@@ -46,10 +51,7 @@ use crate::{
     facts::{Fact, OrderedCounts},
     nodes::{Direct, InProcess, NodeStatistics, Nodes, Serves, StoreUnderTest, Translator},
     plans::{LONG_TIMEOUT, Plan, Time},
-    simulation::{
-        self, Address, Fault, FaultEffects, FaultKind, MessageEffect, Nanos, Purpose, Random,
-        Simulation, Traffic,
-    },
+    simulation::{Address, FaultEffects, Nanos, Purpose, Random, Simulation, Traffic},
     trace::TraceEvent,
     workloads::{
         Act, Call, CausalKnowledge, ClientRequest, Clients, Invocation, ReplicaObserver,
@@ -83,6 +85,8 @@ pub struct Run {
     pub faults: Vec<FaultEffects>,
     /// The number of simulated events after which the run was cut short, if it was.
     pub cut_short: Option<u64>,
+    /// Why its clients were stopped, if its plan has a budget and they were.
+    pub load_limit: Option<LoadLimit>,
     /// Whether the run was given up, since this process is to end.
     pub is_abandoned: bool,
     /// Whether the run was aborted because other programs starved the nodes of CPU time.
@@ -243,7 +247,7 @@ enum Work {
     /// The steps of a client in the plan, and the index of the next one.
     Plan { client: usize, next: usize },
     /// The final reads at a node, and the keys that are left.
-    FinalReads { node: u32, keys: Range<u32> },
+    FinalReads { node: u32, keys: VecDeque<u32> },
     /// The operations of the check of recovery, which are begun one by one.
     Recovery,
     /// The reads around other clients' writes at a node, with the time and the step of the latest such write.
@@ -359,6 +363,12 @@ struct Runner<'a, W: Workload, N: Nodes> {
     internal: InternalFaults,
     /// What a scenario has yet to do.
     agenda: Agenda,
+    /// Why the clients were stopped, if they were.
+    load_limit: Option<LoadLimit>,
+    /// The keys whose latest final reads lack a write, as far as they are known.
+    lagging_keys: Vec<u32>,
+    /// The further pauses that nodes have had because they were catching up.
+    catch_up_pauses: u32,
     /// Whether the run was given up after a signal.
     is_abandoned: bool,
 }
@@ -447,6 +457,9 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             extended_timeout: None,
             internal: InternalFaults::default(),
             agenda: Agenda::of(plan),
+            load_limit: None,
+            lagging_keys: Vec::new(),
+            catch_up_pauses: 0,
             is_abandoned: false,
         }
     }
@@ -552,7 +565,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
         let mut faults = self.cluster.simulation.fault_records();
         let with_records = self.cluster.simulation.faults().zip(&faults);
         self.history.faults = with_records
-            .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
+            .flat_map(|(fault, record)| history_faults(self.plan.nodes, fault, record))
             .collect();
         faults.truncate(self.plan.faults.len());
         let channels = self.channels();
@@ -588,6 +601,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             situations,
             load,
             cut_short,
+            load_limit: self.load_limit,
             is_abandoned: false,
             machine_was_busy: false,
             shortfalls: BTreeSet::new(),
@@ -622,11 +636,11 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
     }
 
     /// Schedules the first operation of every client in this stage, or ends the stage if there are no clients. If final
-    /// reads are sequential, only the first client begins.
+    /// reads are sequential, only the clients of the first node begin.
     fn begin_stage(&mut self) {
         self.active_clients = self.clients.len();
         let first = if self.reads_sequentially() {
-            1
+            self.round.lanes
         } else {
             self.active_clients
         };
@@ -669,8 +683,8 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
         self.active_clients -= 1;
         if self.active_clients == 0 {
             self.end_stage();
-        } else if self.reads_sequentially() {
-            self.schedule_next_operation(client + 1);
+        } else if self.reads_sequentially() && client + self.round.lanes < self.clients.len() {
+            self.schedule_next_operation(client + self.round.lanes);
         }
     }
 
@@ -765,6 +779,16 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
 
     /// Begins a client's next operation.
     fn begin_operation(&mut self, client: usize) {
+        if self.stage == RunStage::Working
+            && self.is_over_budget()
+            && let Work::Plan {
+                client: steps,
+                next,
+            } = &mut self.clients[client].work
+        {
+            *next = self.plan.clients[*steps].len();
+            return self.schedule_next_operation(client);
+        }
         if self.begin_inspected(client) {
             return;
         }
@@ -784,8 +808,7 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
                 self.invoke(call, step.node, invocation);
             }
             Work::FinalReads { node, keys } => {
-                let (node, key) = (*node, keys.start);
-                keys.start += 1;
+                let (node, key) = (*node, keys.pop_front().unwrap_or_default());
                 let call = self.next_call(client, key);
                 let invocation = self.client_state.final_read(call);
                 self.invoke(call, node, invocation);
@@ -1058,78 +1081,6 @@ impl<'a, W: Workload, N: Nodes> Runner<'a, W, N> {
             None => self.schedule_next_operation(call.client),
         }
     }
-}
-
-/// Converts a fault for a history with `nodes` nodes. Returns `None` if it never began, or if its node does
-/// not exist.
-fn history_fault(nodes: u32, fault: &Fault, record: &FaultEffects) -> Option<history::FaultRecord> {
-    let existing = |node: u32| (node < nodes).then_some(node);
-    let party = |address| match address {
-        Address::Client(identity) => Party::Client(identity),
-        Address::Node(node) => Party::Node(node),
-    };
-    // A proof takes the count of a node that was down for the messages that it missed.
-    let is_triggered = record.was_triggered && !matches!(fault.what, FaultKind::Upgrade { .. });
-    let affected = |message: &simulation::AffectedMessage| history::AffectedMessage {
-        at: message.at.0,
-        from: party(message.from),
-        to: party(message.to),
-    };
-    Some(history::FaultRecord {
-        kind: match &fault.what {
-            FaultKind::Reorder => history::FaultKind::Reorder,
-            FaultKind::Loss { .. } => history::FaultKind::Loss,
-            FaultKind::ClientLoss { .. } => history::FaultKind::ClientLoss,
-            FaultKind::ServiceLoss { .. } => history::FaultKind::ServiceLoss,
-            FaultKind::Duplication { .. } => history::FaultKind::Duplicate,
-            FaultKind::Partition { cut, .. } => {
-                let cut = cut.iter().copied();
-                let cut: Vec<_> = cut
-                    .filter(|&(from, to)| from < nodes && to < nodes)
-                    .collect();
-                if cut.is_empty() {
-                    return None;
-                }
-                history::FaultKind::Partition(cut)
-            }
-            FaultKind::Crash { node } | FaultKind::CrashAtFileOperation { node, .. } => {
-                history::FaultKind::Crash(existing(*node)?)
-            }
-            FaultKind::PowerLoss { node, .. } => history::FaultKind::PowerLoss(existing(*node)?),
-            FaultKind::DiskLoss { node } => history::FaultKind::DiskLoss(existing(*node)?),
-            FaultKind::OldDisk { node, .. } => history::FaultKind::OldDisk(existing(*node)?),
-            FaultKind::Stop { node } => history::FaultKind::Stop(existing(*node)?),
-            FaultKind::Upgrade { node } => history::FaultKind::Upgrade(existing(*node)?),
-            FaultKind::Message(fault) => match fault.effect {
-                MessageEffect::Hold => history::FaultKind::Reorder,
-                MessageEffect::Drop => history::FaultKind::Loss,
-                MessageEffect::Duplicate => history::FaultKind::Duplicate,
-            },
-            FaultKind::Pause { node } => history::FaultKind::Pause(existing(*node)?),
-            FaultKind::Leave { node } | FaultKind::Remove { node } => {
-                history::FaultKind::Leave(existing(*node)?)
-            }
-            FaultKind::DiskError { node, .. } => history::FaultKind::DiskError(*node),
-            FaultKind::Corruption { node, .. } => history::FaultKind::Corruption(*node),
-            FaultKind::Action { node, .. } => history::FaultKind::Action(*node),
-            // There was no leader, or the trigger never occurred, so nothing happened.
-            FaultKind::Leader(_) | FaultKind::LeaderAt(..) => return None,
-            FaultKind::Clock {
-                node,
-                jump_ns,
-                drift_ppm,
-            } => history::FaultKind::Clock {
-                node: existing(*node)?,
-                jump_ns: *jump_ns,
-                drift_ppm: *drift_ppm,
-            },
-        },
-        began: record.began?.0,
-        ended: record.ended.map(|ended| ended.0),
-        messages: record.messages + u64::from(record.clock_used) + u64::from(is_triggered),
-        first: record.first.iter().map(affected).collect(),
-        unsynced: record.unsynced,
-    })
 }
 
 /// Narrows an index. Runs have far fewer than 2^32 operations and clients.

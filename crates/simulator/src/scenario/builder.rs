@@ -8,14 +8,17 @@ use sibcheck_checkers::collections::Model;
 use sibcheck_clocks::Actor;
 
 use super::{
-    MAX_REQUESTS,
+    MAX_BYTES, MAX_REQUESTS,
     faults::OPEN,
+    requests::Places,
     sequence::{Call, PAUSE, Sequence},
-    step::{Operation, Request, Step, StepError, wrong},
+    step::{Change, Operation, Request, Step, StepError, Target, wrong},
 };
 use crate::{
-    plans::{LONG_TIMEOUT, Plan, Shape, Time, are_distinguished, directed::start_time},
-    simulation::{FaultName, Nanos, NetworkPlan},
+    plans::{
+        LONG_TIMEOUT, MANY_REQUESTS, Plan, Shape, Time, are_distinguished, directed::start_time,
+    },
+    simulation::{FaultKind, FaultName, Nanos, NetworkPlan, Outage},
     workloads::{Dialect, WorkloadName, collections::signed},
 };
 
@@ -23,12 +26,25 @@ use crate::{
 const CLIENT_LATENCY: Nanos = Nanos::from_micros(100);
 const NODE_LATENCY: Nanos = Nanos::from_millis(1);
 
+/// A time in which all messages in flight arrive.
+const LONG_DOWNTIME: Nanos = Nanos::from_millis(10);
+
 /// The client that sends requests until another one is chosen.
 const FIRST_CLIENT: &str = "alice";
 
 /// The network of scenarios.
 pub(super) const fn network(seed: u64) -> NetworkPlan {
     NetworkPlan::constant(seed, CLIENT_LATENCY, NODE_LATENCY)
+}
+
+/// The harshest way in which a node may go down within some bounds.
+pub(super) fn harshest_outage(shape: &Shape, node: u32) -> FaultKind {
+    let outage = match shape.harshest_restart() {
+        Some(FaultName::PowerLoss) => Outage::PowerLoss,
+        Some(FaultName::Crash) => Outage::Crash,
+        _ => Outage::Stop,
+    };
+    outage.of(node, None)
 }
 
 /// A plan, and the state of its scenario after the steps so far.
@@ -41,6 +57,11 @@ pub(super) struct Builder<'a> {
     clients: BTreeMap<(String, Option<u32>), usize>,
     /// The keys and values of the writes, if only its value tells a write from others.
     written: Option<BTreeSet<(u32, u32)>>,
+    /// In that case, the last number with which each key was filled.
+    filled: BTreeMap<String, u64>,
+    places: Places,
+    /// The number of requests so far.
+    requests: u64,
 }
 
 impl<'a> Builder<'a> {
@@ -70,6 +91,9 @@ impl<'a> Builder<'a> {
             current_client: FIRST_CLIENT.to_owned(),
             clients: BTreeMap::new(),
             written: needs_unique_values.then(BTreeSet::new),
+            filled: BTreeMap::new(),
+            places: Places::default(),
+            requests: 0,
         }
     }
 
@@ -85,7 +109,8 @@ impl<'a> Builder<'a> {
     /// Adds a step.
     pub(super) fn add(&mut self, step: &Step) -> Result<(), StepError> {
         match step {
-            Step::Request(request) => self.send_together(std::slice::from_ref(request))?,
+            Step::Request(request) => self.add_request(request)?,
+            Step::Repeat { requests, width } => self.repeat(requests, *width)?,
             Step::As(name) => self.current_client.clone_from(name),
             Step::Wait(millis) => self.wait(Nanos::from_millis(*millis)),
             Step::Change(change) => {
@@ -99,15 +124,74 @@ impl<'a> Builder<'a> {
                 }
             }
         }
-        if self.sequence.plan.operations() > MAX_REQUESTS {
-            return wrong(format!(
-                "a scenario may have {MAX_REQUESTS} requests: split it"
-            ));
-        }
         if self.sequence.now + PAUSE >= OPEN {
             return wrong("a scenario may last an hour: shorten its steps");
         }
         Ok(())
+    }
+
+    /// Adds requests that `width` clients send, one each at a time.
+    pub(super) fn repeat(&mut self, requests: &[Request], width: usize) -> Result<(), StepError> {
+        if width == 1 {
+            return requests.iter().try_for_each(|each| self.add_request(each));
+        }
+        self.sequence.plan.in_bulk = true;
+        for round in requests.chunks(width) {
+            self.wait(PAUSE);
+            for (lane, request) in round.iter().enumerate() {
+                if let Operation::Fill(_) = request.operation {
+                    return wrong("the writes of a fill follow each other: leave by out");
+                }
+                let name = request.client.as_ref().unwrap_or(&self.current_client);
+                let client = Some(format!("{name} {lane}"));
+                self.send(&Request {
+                    client,
+                    ..request.clone()
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a request that begins when the earlier steps have ended.
+    pub(super) fn add_request(&mut self, request: &Request) -> Result<(), StepError> {
+        let Operation::Fill(count) = request.operation else {
+            return self.send_together(std::slice::from_ref(request));
+        };
+        let filled = self.filled.entry(request.key.clone()).or_default();
+        let numbers = *filled + 1..=*filled + count;
+        if self.written.is_some() {
+            *filled += count;
+        }
+        for number in numbers {
+            let value = number.to_string();
+            let operation = Operation::Write {
+                value,
+                blind: false,
+            };
+            self.add_request(&Request {
+                operation,
+                ..request.clone()
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Restarts some nodes. Several stay down until their messages are lost, since these would repair what they forget.
+    pub(super) fn restart(&mut self, shape: &Shape, nodes: &[u32]) -> Result<(), StepError> {
+        let outages = nodes.iter().map(|node| harshest_outage(shape, *node));
+        self.add(&Step::Change(Change::Begin(outages.collect())))?;
+        if nodes.len() > 1 {
+            self.wait(LONG_DOWNTIME);
+        }
+        let targets = nodes.iter().copied().map(Target::Node);
+        self.add(&Step::Change(Change::Restart(targets.collect())))
+    }
+
+    /// Whether the subject takes such a request.
+    pub(super) fn supports(&self, operation: &Operation) -> bool {
+        let mut plan = self.sequence.plan.clone();
+        plan.acts_of(operation, &mut Places::default()).is_ok()
     }
 
     /// Lets time pass.
@@ -144,10 +228,20 @@ impl<'a> Builder<'a> {
     }
 
     fn send(&mut self, request: &Request) -> Result<(), StepError> {
-        let acts = self.sequence.plan.acts_of(&request.operation)?;
+        let places = &mut self.places;
+        let acts = self.sequence.plan.acts_of(&request.operation, places)?;
+        self.requests += acts
+            .iter()
+            .map(|act| u64::from(act.operations()))
+            .sum::<u64>();
+        if self.requests > MAX_REQUESTS || places.bytes > MAX_BYTES {
+            return wrong(format!(
+                "a scenario may have {MAX_REQUESTS} requests, and {MAX_BYTES} bytes of keys and values: split it"
+            ));
+        }
         let key = match &request.operation {
-            Operation::Transaction(steps) => self.sequence.plan.place_key(&steps[0].1),
-            _ => self.sequence.plan.place_key(&request.key),
+            Operation::Transaction(steps) => self.sequence.plan.place_key(&steps[0].1, places),
+            _ => self.sequence.plan.place_key(&request.key, places),
         };
         let node = request
             .via
@@ -161,16 +255,13 @@ impl<'a> Builder<'a> {
             .clients
             .remove(&id)
             .unwrap_or(self.sequence.plan.clients.len());
-        for (number, act) in acts.into_iter().enumerate() {
+        for act in acts {
             if let (Some(written), Some(value)) = (&mut self.written, act.values().first())
                 && !written.insert((key, *value))
             {
                 return wrong(
                     "this value was written to this key before, and only its value tells a write from others: choose another",
                 );
-            }
-            if number > 0 {
-                self.wait(PAUSE);
             }
             let call = Call {
                 client,
@@ -190,6 +281,7 @@ impl<'a> Builder<'a> {
     /// Ends the scenario with all its faults. Returns its plan, and the words that this has as numbers.
     pub(super) fn finish(self) -> (Plan, Vec<(String, i64)>) {
         let mut plan = self.sequence.finish();
+        plan.in_bulk |= plan.clients.iter().any(|steps| steps.len() > MANY_REQUESTS);
         if self.is_in_real_time {
             plan = plan.in_real_time();
         }

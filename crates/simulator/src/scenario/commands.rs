@@ -4,10 +4,13 @@ use sibcheck_base::disk_error::DiskError;
 use sibcheck_checkers::collections::Call;
 
 use super::{
+    MAX_REQUESTS,
     line::{Grammar, Line, bounded, words},
+    repeat,
     step::{Change, Command, Operation, Step, StepError, Target, View, wrong},
 };
 use crate::{
+    plans::MAX_SUSPENSION,
     simulation::{FaultKind, LeaderFault, MessageEffect, MessageFault, Nanos, Outage},
     workloads::collections::{MAX_TXN_LENGTH, Verb},
 };
@@ -19,9 +22,6 @@ pub(super) const MAX_STEP_MS: u64 = 600_000;
 /// How many entries and operations a console shows by default, and at most.
 const ROWS: u64 = 10;
 const MAX_ROWS: u64 = 1_000;
-
-/// The most writes of a `fill`.
-const MAX_FILL_WRITES: u64 = 200;
 
 /// How long a disk stays full, or a sync stalls.
 const DISK_ERROR_TIME: Nanos = Nanos::from_millis(1_000);
@@ -67,7 +67,7 @@ const fn usage(form: &'static str, about: &'static str, parse: fn(&Line<'_>) -> 
 
 /// Every command: requests, faults of nodes, faults of the network, and then what only consoles have.
 #[rustfmt::skip]
-pub const COMMANDS: [Usage; 54] = [
+pub const COMMANDS: [Usage; 56] = [
     usage("put KEY VALUE", "write a value that supersedes what the client has seen of the key; with blind it supersedes nothing", write),
     usage("get KEY", "read all siblings of the key", read),
     usage("write KEY VALUE", "write a value", write),
@@ -87,8 +87,10 @@ pub const COMMANDS: [Usage; 54] = [
     usage("dequeue", "take from a queue", |line| call(line, Call::Dequeue)),
     usage("generate", "request a unique id", |line| call(line, Call::Generate)),
     usage("echo VALUE", "request an echo", |line| call(line, Call::Echo)),
+    usage("repeat COUNT REQUEST", "send the request so many times, with its number in place of {n}; COUNT may be a range such as 5..9", repeat::parse),
     usage("as NAME", "switch to this client; each knows only its own responses", |line| Ok(Step::As(line.one()?).into())),
-    usage("step [MS]", "advance time by this many milliseconds (default: 50)", step),
+    usage("step [TIME]", "advance time by this many milliseconds (default: 50), or by a time such as 5s", step),
+    usage("suspend TIME", "a time such as 30d passes at once, which only the wall clocks show", suspend),
     usage("kill NODE...", "the nodes die and lose what was not on their storage", |line| outage(line, Outage::Crash)),
     usage("stop NODE...", "they shut down cleanly", |line| outage(line, Outage::Stop)),
     usage("power-loss NODE...", "they die and lose what was not synced", |line| outage(line, Outage::PowerLoss)),
@@ -143,7 +145,11 @@ impl Grammar<'_> {
     ///
     /// When the line is not a valid command. The message shows the right form.
     pub fn read(&self, line: &str) -> Result<Option<Command>, StepError> {
-        let words = words(line)?;
+        self.read_words(&words(line)?)
+    }
+
+    /// Parses a line that was split into words.
+    pub(super) fn read_words(&self, words: &[String]) -> Result<Option<Command>, StepError> {
         let Some((word, rest)) = words.split_first() else {
             return Ok(None);
         };
@@ -214,7 +220,7 @@ fn cas(line: &Line<'_>) -> Parsed {
 
 fn fill(line: &Line<'_>) -> Parsed {
     line.request(2, &[], |words, _| {
-        bounded(&words[1], MAX_FILL_WRITES, "number of writes").map(Operation::Fill)
+        bounded(&words[1], MAX_REQUESTS, "number of writes").map(Operation::Fill)
     })
 }
 
@@ -250,7 +256,26 @@ fn transaction(line: &Line<'_>) -> Parsed {
 }
 
 fn step(line: &Line<'_>) -> Parsed {
-    Ok(Step::Wait(line.number(STEP_MS, MAX_STEP_MS, "number of milliseconds")?).into())
+    let has_unit = |word: &String| word.ends_with(char::is_alphabetic);
+    if !line.rest.iter().any(has_unit) {
+        return Ok(Step::Wait(line.number(STEP_MS, MAX_STEP_MS, "number of milliseconds")?).into());
+    }
+    match u64::try_from(line.duration()?.as_millis()) {
+        Ok(millis @ 1..=MAX_STEP_MS) => Ok(Step::Wait(millis).into()),
+        _ => wrong("a step lasts from 1ms to 10m; in a scenario, suspend TIME skips more"),
+    }
+}
+
+fn suspend(line: &Line<'_>) -> Parsed {
+    if line.some()?.iter().any(|word| line.node(word).is_ok()) {
+        return wrong("suspend TIME affects all nodes: to stop one, write pause NODE");
+    }
+    match u64::try_from(line.duration()?.as_nanos()).map(Nanos) {
+        Ok(duration_ns) if duration_ns <= MAX_SUSPENSION => {
+            begin(FaultKind::Suspend { duration_ns })
+        }
+        _ => wrong("suspend skips at most 3650d: name a shorter time"),
+    }
 }
 
 fn rows(line: &Line<'_>, what: &str) -> Result<usize, StepError> {

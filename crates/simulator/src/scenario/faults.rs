@@ -166,6 +166,7 @@ impl Plan {
                     return Ok(());
                 }
             }
+            FaultKind::Suspend { .. } => end_ns = at,
             FaultKind::Leave { node } => {
                 self.require_up(node, nodes)?;
                 self.require_member(node, nodes)?;

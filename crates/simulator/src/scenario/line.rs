@@ -1,10 +1,13 @@
 //! Splits a line into words, and parses the arguments that commands have in common.
 
+use std::time::Duration;
+
 use serde::de::IgnoredAny;
 use sibcheck_base::outside::Outside;
 use sibcheck_clocks::Actor;
 
 use super::step::{Command, Operation, Request, Step, StepError, Target, wrong};
+use crate::durations;
 
 /// The options of requests.
 const OPTIONS: [&str; 4] = ["via", "as", "blind", "nowait"];
@@ -282,6 +285,13 @@ impl<'w> Line<'w> {
             (_, None) => {}
         }
         Ok(groups)
+    }
+
+    /// All words as a duration.
+    pub(super) fn duration(&self) -> Result<Duration, StepError> {
+        let text = self.some()?.join(" ");
+        durations::parse(&text)
+            .or_else(|error| wrong(format!("{} is not a time: {error}", Outside(&text))))
     }
 
     /// The only word as a number from 1, or the usual one if there is no word.

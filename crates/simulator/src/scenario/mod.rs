@@ -1,22 +1,24 @@
 //! Scenarios: a few steps in the language of the demo's consoles.
 //!
-//! Users write them in files, and a search runs all [short] ones. Each step begins when the one before it has ended, and a fault
+//! Users write them in files, and a search runs all [short] ones and a few with a [backlog]. Each step begins when the one before it has ended, and a fault
 //! lasts until the step that ends it. A scenario is run as a [`Plan`], so it is checked, shrunk and saved like any other.
 //!
 //! | file | job |
 //! | --- | --- |
 //! | `step.rs` | what a line means |
-//! | `line.rs`, `commands.rs` | the parser, and the table of commands |
+//! | `line.rs`, `commands.rs`, `repeat.rs` | the parser, and the table of commands |
 //! | `requests.rs`, `faults.rs` | what a step adds to a plan |
 //! | `builder.rs` | the plan of such steps |
 //! | `sequence.rs` | the schedule of any fixed sequence of requests: of those steps, of `demands.rs`, and of the experiments on programs |
 //! | `text.rs` | the lines of such a plan |
 
+pub mod backlog;
 mod builder;
 mod commands;
 mod demands;
 mod faults;
 mod line;
+mod repeat;
 mod requests;
 mod sequence;
 pub mod short;
@@ -30,6 +32,7 @@ pub use commands::{COMMANDS, Usage};
 pub use demands::{Demand, Denial, demands};
 pub use faults::OPEN;
 pub use line::{Grammar, words};
+pub use requests::Places;
 pub use sequence::{Call, Sequence};
 pub use step::{Change, Command, Operation, Request, Step, StepError, Target, View};
 pub use text::text_of;
@@ -42,11 +45,9 @@ use builder::Builder;
 /// The extension of a scenario's file.
 pub const EXTENSION: &str = "scenario";
 
-/// The most lines of a scenario.
-const MAX_LINES: usize = 10_000;
-
-/// The most requests of a scenario. One line can make hundreds.
-const MAX_REQUESTS: usize = 100_000;
+/// The most requests of a scenario, and the most bytes of their keys and values. One line can make them all.
+const MAX_REQUESTS: u64 = 500_000;
+const MAX_BYTES: u64 = 100_000_000;
 
 /// Why a text is no scenario for a subject.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -93,9 +94,6 @@ impl Scenario {
         let mut fault_lines = Vec::new();
         for (number, line) in (1..).zip(text.lines()) {
             let result = match grammar.read(line) {
-                _ if number > MAX_LINES => Err(StepError::new(format!(
-                    "a scenario may have {MAX_LINES} lines: split it"
-                ))),
                 Ok(Some(Command::Step(step))) => builder.add(&step),
                 other => other.map(drop),
             };

@@ -1,11 +1,15 @@
 //! Turns a request into the acts of a plan's workload.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value as Json;
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::collections::{Call, Model};
 use sibcheck_stores::Key;
 
 use super::step::{Operation, StepError, wrong};
 use crate::{
+    choices::narrow,
     plans::{Act, Plan},
     workloads::{
         AnySchema, Dialect, WorkloadName,
@@ -15,25 +19,46 @@ use crate::{
     },
 };
 
-/// The position of an entry in a table. Adds the entry if it is missing. O(table).
-fn place<T: PartialEq>(table: &mut Vec<T>, entry: T) -> u32 {
-    let at = table.iter().position(|other| *other == entry);
-    let at = at.unwrap_or_else(|| {
-        table.push(entry);
-        table.len() - 1
-    });
-    u32::try_from(at).unwrap_or(u32::MAX)
+/// The position of each key and of each text among the values of a plan.
+#[derive(Debug, Default)]
+pub struct Places {
+    keys: BTreeMap<String, u32>,
+    values: BTreeMap<String, u32>,
+    /// The length of the words that were added.
+    pub(super) bytes: u64,
+}
+
+impl Places {
+    /// Indexes the tables of a plan.
+    pub fn of(plan: &Plan) -> Self {
+        let keys = plan.keys.iter().map(|key| key.as_str().to_owned());
+        let texts = plan.values.iter().zip(0..);
+        let texts = texts.filter_map(|(value, at)| Some((value.as_str()?.to_owned(), at)));
+        Self {
+            keys: keys.zip(0..).gather(),
+            values: texts.gather(),
+            bytes: 0,
+        }
+    }
 }
 
 impl Plan {
     /// The position of a key, which is added if it is new.
-    pub fn place_key(&mut self, word: &str) -> u32 {
-        place(&mut self.keys, Key::from(word))
+    pub fn place_key(&mut self, word: &str, places: &mut Places) -> u32 {
+        *places.keys.entry(word.to_owned()).or_insert_with(|| {
+            places.bytes += word.len() as u64;
+            self.keys.push(Key::from(word));
+            narrow(self.keys.len() as u64 - 1)
+        })
     }
 
     /// The same for a value, which is a text.
-    fn place_value(&mut self, word: &str) -> u32 {
-        place(&mut self.values, Json::from(word))
+    fn place_value(&mut self, word: &str, places: &mut Places) -> u32 {
+        *places.values.entry(word.to_owned()).or_insert_with(|| {
+            places.bytes += word.len() as u64;
+            self.values.push(Json::from(word));
+            narrow(self.values.len() as u64 - 1)
+        })
     }
 
     /// The acts of an operation, which follow each other at once. Its values are added to the plan.
@@ -41,14 +66,21 @@ impl Plan {
     /// # Errors
     ///
     /// When the workload or the dialect has no such operation.
-    pub fn acts_of(&mut self, operation: &Operation) -> Result<Vec<Act>, StepError> {
+    pub fn acts_of(
+        &mut self,
+        operation: &Operation,
+        places: &mut Places,
+    ) -> Result<Vec<Act>, StepError> {
         if let Operation::Fill(count) = operation {
             let write = |number: u64| {
                 let value = number.to_string();
-                self.acts_of(&Operation::Write {
-                    value,
-                    blind: false,
-                })
+                self.acts_of(
+                    &Operation::Write {
+                        value,
+                        blind: false,
+                    },
+                    places,
+                )
             };
             return Ok((1..=*count)
                 .map(write)
@@ -56,9 +88,9 @@ impl Plan {
                 .concat());
         }
         let act = match self.workload() {
-            WorkloadName::Siblings => self.act_on_siblings(operation).map(Act::from),
-            WorkloadName::Registers => self.act_on_registers(operation).map(Act::from),
-            WorkloadName::Collections => self.act_on_collections(operation).map(Act::from),
+            WorkloadName::Siblings => self.act_on_siblings(operation, places).map(Act::from),
+            WorkloadName::Registers => self.act_on_registers(operation, places).map(Act::from),
+            WorkloadName::Collections => self.act_on_collections(operation, places).map(Act::from),
         };
         match (act, &self.program) {
             (Some(act), dialect) if dialect.iter().all(|dialect| dialect.lacks(act).is_none()) => {
@@ -82,13 +114,17 @@ impl Plan {
         }
     }
 
-    fn act_on_siblings(&mut self, operation: &Operation) -> Option<siblings::Act> {
+    fn act_on_siblings(
+        &mut self,
+        operation: &Operation,
+        places: &mut Places,
+    ) -> Option<siblings::Act> {
         let usual = self.usual_context();
         let context = |blind: bool| if blind { ContextChoice::Blind } else { usual };
         Some(match operation {
             Operation::Read => siblings::Act::Read,
             Operation::Write { value, blind } => siblings::Act::Write {
-                value: self.place_value(value),
+                value: self.place_value(value, places),
                 context: context(*blind),
             },
             Operation::Delete { blind } => siblings::Act::Delete {
@@ -96,39 +132,49 @@ impl Plan {
             },
             Operation::Resolve(value) if usual != ContextChoice::LastRead => {
                 siblings::Act::Resolve {
-                    value: self.place_value(value),
+                    value: self.place_value(value, places),
                 }
             }
             _ => return None,
         })
     }
 
-    fn act_on_registers(&mut self, operation: &Operation) -> Option<registers::Act> {
+    fn act_on_registers(
+        &mut self,
+        operation: &Operation,
+        places: &mut Places,
+    ) -> Option<registers::Act> {
         Some(match operation {
             Operation::Read => registers::Act::Read,
             Operation::Write { value, .. } => registers::Act::Write {
-                value: self.place_value(value),
+                value: self.place_value(value, places),
             },
             Operation::Delete { .. } => registers::Act::Delete,
             Operation::Resolve(value) => registers::Act::Update {
-                value: self.place_value(value),
+                value: self.place_value(value, places),
             },
             Operation::Cas { from, to } => registers::Act::Cas {
-                from: Expectation::Value(self.place_value(from)),
-                value: self.place_value(to),
+                from: Expectation::Value(self.place_value(from, places)),
+                value: self.place_value(to, places),
             },
             _ => return None,
         })
     }
 
-    fn act_on_collections(&mut self, operation: &Operation) -> Option<collections::Act> {
+    fn act_on_collections(
+        &mut self,
+        operation: &Operation,
+        places: &mut Places,
+    ) -> Option<collections::Act> {
         let only_grows = self.program.as_ref().and_then(Dialect::model) == Some(Model::GCounter);
         Some(match operation {
             Operation::Read => collections::Act::of(Call::Read, 0),
             Operation::Call(_, Some(value)) if only_grows && value.starts_with('-') => return None,
             Operation::Call(call, value) => collections::Act::of(
                 *call,
-                value.as_ref().map_or(0, |value| self.place_value(value)),
+                value
+                    .as_ref()
+                    .map_or(0, |value| self.place_value(value, places)),
             ),
             // These also need timestamps and interfaces, which the language lacks.
             Operation::Transaction(steps)
@@ -138,7 +184,7 @@ impl Plan {
                 ) =>
             {
                 let step = |(verb, key): &(_, String)| {
-                    Some((*verb, u16::try_from(self.place_key(key)).ok()?))
+                    Some((*verb, u16::try_from(self.place_key(key, places)).ok()?))
                 };
                 collections::Act::transaction(steps.iter().map(step).collect::<Option<_>>()?)
             }

@@ -8,7 +8,7 @@ use crate::{
 };
 
 /// The time from the end of a step to the next one.
-pub(super) const PAUSE: Nanos = Nanos::from_micros(1);
+pub(super) const PAUSE: Nanos = crate::plans::SCENARIO_PAUSE;
 
 /// A request of a sequence.
 #[derive(Clone, Copy, Debug)]

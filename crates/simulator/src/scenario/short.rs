@@ -14,13 +14,13 @@ use sibcheck_checkers::collections::{Call, Model};
 use sibcheck_clocks::Actor;
 
 use super::{
-    builder::Builder,
+    builder::{Builder, harshest_outage},
     step::{Change, Operation, Request, Step, StepError, Target},
 };
 use crate::{
     nodes::node_name,
     plans::{Plan, Shape, Time, directed::start_time},
-    simulation::{FaultKind, FaultName, LeaderFault, Nanos, Outage},
+    simulation::{FaultKind, FaultName, LeaderFault, Nanos},
     workloads::{Dialect, WorkloadName},
 };
 
@@ -82,9 +82,6 @@ const FAULTS: [(First, Second); 15] = [
 /// The most writes that race with a read, and how long the nodes then get no other request.
 const RACING_WRITES: u32 = 3;
 const RACE_TIME: Nanos = Nanos::from_millis(20);
-
-/// A time in which all messages in flight arrive.
-const LONG_DOWNTIME: Nanos = Nanos::from_millis(10);
 
 /// What a script does with its key in one phase.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -242,27 +239,12 @@ impl Run<'_> {
         self.change(Change::Begin(vec![fault]))
     }
 
-    /// The harshest way in which a node may go down.
     fn outage(&self, node: u32) -> FaultKind {
-        let outage = match self.shape.harshest_restart() {
-            Some(FaultName::PowerLoss) => Outage::PowerLoss,
-            Some(FaultName::Crash) => Outage::Crash,
-            _ => Outage::Stop,
-        };
-        outage.of(node, None)
+        harshest_outage(self.shape, node)
     }
 
-    /// Restarts some nodes. Several stay down until their messages are lost, since these would repair what they forget.
     fn restart(&mut self, nodes: &[u32]) -> Result<(), StepError> {
-        self.change(Change::Begin(
-            nodes.iter().map(|node| self.outage(*node)).collect(),
-        ))?;
-        if nodes.len() > 1 {
-            self.builder.wait(LONG_DOWNTIME);
-        }
-        self.change(Change::Restart(
-            nodes.iter().copied().map(Target::Node).collect(),
-        ))
+        self.builder.restart(self.shape, nodes)
     }
 
     /// Upgrades a node. One that may not survive restarts gets time to hand its state over, and to get it back.
@@ -384,13 +366,7 @@ impl Run<'_> {
     /// All scripts that begin with a write, and during the fault use only some nodes.
     fn scripts(&self, is_used_meanwhile: impl Fn(Role) -> bool) -> Vec<Script> {
         let has_siblings = self.shape.workload() == WorkloadName::Siblings;
-        let deletes = self
-            .builder
-            .sequence
-            .plan
-            .clone()
-            .acts_of(&Operation::Delete { blind: false })
-            .is_ok();
+        let deletes = self.builder.supports(&Operation::Delete { blind: false });
         let choices = |moves: &[Move]| {
             let possible = moves.iter().filter(|next| match next {
                 Move::Delete => deletes,

@@ -45,6 +45,13 @@ pub enum View {
 pub enum Step {
     /// A client sends a request.
     Request(Request),
+    /// Many requests follow each other.
+    Repeat {
+        /// The requests.
+        requests: Vec<Request>,
+        /// How many clients send them, one each at a time.
+        width: usize,
+    },
     /// This client sends the requests that name none.
     As(String),
     /// This many milliseconds pass.

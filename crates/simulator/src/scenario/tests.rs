@@ -36,8 +36,11 @@ fn read(text: &str, shape: &Shape) -> Result<Scenario, String> {
 #[test]
 fn too_many_requests_are_refused_at_their_line() {
     let shape = Shape::with_nodes("dynamo".parse().unwrap(), 3);
-    let error = read(&"fill k 200\n".repeat(9_999), &shape).unwrap_err();
-    assert!(error.contains("may have 100000 requests"), "{error}");
+    let error = read(&"fill k 300000\n".repeat(9_999), &shape).unwrap_err();
+    assert!(
+        error.starts_with("line 2: a scenario may have 500000 requests"),
+        "{error}"
+    );
 }
 
 fn run(text: &str) -> RecordedRun {
@@ -136,7 +139,7 @@ fn an_invalid_line_is_reported_with_a_remedy() {
             "get k via n6",
             "there is no node n6; the nodes are n1 to n5",
         ),
-        ("fill k x", "x is not a number of writes from 1 to 200"),
+        ("fill k x", "x is not a number of writes from 1 to 500000"),
         ("fill k 9 nowait", "fill does not take nowait"),
         ("txn x k", "txn needs 1 to 16 micro-operations"),
         ("kill", "kill needs another argument: kill NODE"),
@@ -299,6 +302,14 @@ fn the_text_of_a_plan_is_that_of_its_scenario() {
             "txn-list-append",
             "txn append 0 r 1 via n1; partition n1 | n2 | n3",
         ),
+        (
+            "dvv-full",
+            "repeat 40 put k{n} v{n+7} via n1; suspend 720h; repeat 9..12 delete k{n} via n2; put k1 a via n1; put k2 b via n1",
+        ),
+        (
+            "g-set",
+            "partition n1; repeat 50 add {n} via n2 by 16; step 5; repeat 51..60 add {n} via n1 by 16",
+        ),
         ("kafka", "send 0 5 via n2; commit-offsets 0 via n2"),
     ] {
         let plan = read(text, &program(dialect)).unwrap().plan;
@@ -370,6 +381,88 @@ fn short_scenarios_have_only_allowed_faults_and_few_requests() {
         }
     }
     assert!(dialects > 40, "{dialects}");
+}
+
+#[test]
+fn times_have_units_and_limits() {
+    for (line, millis) in [("step 5s", 5_000), ("step 1m 30s", 90_000), ("step 20", 20)] {
+        assert_eq!(parse(line), Ok(Some(Step::Wait(millis).into())));
+    }
+    for (line, error) in [
+        ("step 11m", "suspend TIME skips more"),
+        ("step 5parsecs", "is not a time"),
+        ("suspend 30", "it needs a unit"),
+        ("suspend 11y", "at most 3650d"),
+        ("repeat 3 put k{n-1} v", "unknown placeholder"),
+        ("repeat 3 put k {i}", "unknown placeholder"),
+        ("repeat get k", "repeat COUNT REQUEST"),
+        ("suspend n1 30d", "pause NODE"),
+        ("repeat 3", "only a request"),
+        ("repeat 3 heal", "only a request"),
+        ("repeat 9999 repeat 9999 get k", "only a request"),
+        ("repeat 9..5 get k", "the smallest first"),
+        ("repeat 500001 get k", "from 1 to 500000"),
+        ("repeat 6 get k via n{n}", "there is no node n6"),
+        ("repeat 6 get k by 0", "number of clients"),
+    ] {
+        let message = parse(line).unwrap_err();
+        assert!(message.contains(error), "{line}: {message}");
+    }
+}
+
+#[test]
+fn a_fill_may_be_long_and_repeated() {
+    let values = |dialect| {
+        read("fill 1 300; fill 1 2", &program(dialect))
+            .unwrap()
+            .plan
+            .values
+            .len()
+    };
+    // Only a value tells the writes of the first dialect apart.
+    assert_eq!([values("kv"), values("lin-kv")], [302, 300]);
+}
+
+#[test]
+fn backlogs_have_only_allowed_faults_and_can_be_written_down() {
+    use super::backlog::{Absence, Backlog, backlog};
+    let mut count = 0;
+    for dialect in Dialect::all() {
+        for (nodes, faults) in [
+            (1, vec![FaultName::Crash]),
+            (3, vec![FaultName::Partition]),
+            (3, vec![FaultName::Stop]),
+        ] {
+            let shape = Shape {
+                nodes,
+                faults,
+                ..program(dialect.name())
+            };
+            for absence in Absence::all(&shape) {
+                let wanted = Backlog {
+                    absence,
+                    size: 256,
+                    max_down: None,
+                    uses_services: false,
+                };
+                let Some(plan) = backlog(&shape, wanted, 5) else {
+                    continue;
+                };
+                count += 1;
+                plan.validated().unwrap();
+                assert!(plan.backlog_writes().unwrap() >= 256, "{dialect}");
+                assert!(
+                    plan.faults
+                        .iter()
+                        .all(|fault| shape.faults.contains(&fault.what.name()))
+                );
+                let text = text_of(&plan, &names(nodes)).unwrap();
+                let again = read(&text, &shape).unwrap().plan;
+                assert_eq!(again.operations(), plan.operations(), "{dialect}: {text}");
+            }
+        }
+    }
+    assert!(count > 100, "{count}");
 }
 
 #[test]

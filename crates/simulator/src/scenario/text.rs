@@ -1,9 +1,10 @@
 //! Writes the plan of a scenario as lines that give the same plan again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 use shell_words::quote;
+use sibcheck_base::sorting::Gather as _;
 use sibcheck_checkers::collections::Call;
 use sibcheck_clocks::Actor;
 
@@ -11,8 +12,10 @@ use super::{
     builder::{as_sent, network},
     commands::{MAX_STEP_MS, VERBS},
     faults::{is_hold, is_of_network},
+    repeat::fold,
 };
 use crate::{
+    durations,
     plans::{Act, Plan, PlanStep},
     simulation::{FaultKind, LeaderFault, MessageEffect, Nanos},
     workloads::{
@@ -49,7 +52,12 @@ pub fn text_of(plan: &Plan, nodes: &[Actor]) -> Option<String> {
             .or_default()
             .begins
             .push(&fault.what);
-        if fault.end_ns < length && !matches!(fault.what, FaultKind::Upgrade { .. }) {
+        if fault.end_ns < length
+            && !matches!(
+                fault.what,
+                FaultKind::Upgrade { .. } | FaultKind::Suspend { .. }
+            )
+        {
             moments
                 .entry(fault.end_ns)
                 .or_default()
@@ -57,20 +65,71 @@ pub fn text_of(plan: &Plan, nodes: &[Actor]) -> Option<String> {
                 .push(&fault.what);
         }
     }
+    let together = moments
+        .values()
+        .map(|moment| &moment.requests)
+        .filter(|all| all.len() > 1);
+    let width = together.clone().map(Vec::len).max().unwrap_or(1);
+    // Only the clients of a `repeat` send at the same time.
+    let sharing: BTreeSet<usize> = together.flatten().map(|(client, _)| *client).gather();
+    if width > 1 && !plan.in_bulk {
+        return None;
+    }
     let writer = Writer { plan, nodes };
-    let mut lines = Vec::new();
+    let mut lines = Lines::default();
     let mut previous = *moments.keys().next()?;
     moments.entry(length).or_default();
     for (at, moment) in moments {
         let mut millis = at.since(previous).0 / 1_000_000;
         while millis > 0 {
-            lines.push(format!("step {}", millis.min(MAX_STEP_MS)));
+            lines.add(format!("step {}", millis.min(MAX_STEP_MS)));
             millis = millis.saturating_sub(MAX_STEP_MS);
         }
         previous = at;
-        lines.extend(writer.lines(&moment)?);
+        if moment.requests.is_empty() {
+            for line in writer.changes(&moment)? {
+                lines.add(line);
+            }
+        }
+        for (client, step) in moment.requests {
+            if sharing.contains(&client) {
+                lines.add_request(writer.request(None, step)?, width);
+            } else {
+                lines.add_request(writer.request(Some(client), step)?, 1);
+            }
+        }
     }
-    Some(lines.join("\n") + "\n")
+    lines.fold();
+    Some(lines.done.join("\n") + "\n")
+}
+
+/// The lines of a scenario, with its requests folded.
+#[derive(Default)]
+struct Lines {
+    done: Vec<String>,
+    /// The requests since the latest other step, and how many of them are sent at a time.
+    requests: Vec<String>,
+    width: usize,
+}
+
+impl Lines {
+    fn fold(&mut self) {
+        self.done
+            .extend(fold(&std::mem::take(&mut self.requests), self.width));
+    }
+
+    fn add(&mut self, line: String) {
+        self.fold();
+        self.done.push(line);
+    }
+
+    fn add_request(&mut self, line: String, width: usize) {
+        if width != self.width {
+            self.fold();
+            self.width = width;
+        }
+        self.requests.push(line);
+    }
 }
 
 /// Writes the steps of one plan.
@@ -80,13 +139,8 @@ struct Writer<'p> {
 }
 
 impl Writer<'_> {
-    fn lines(&self, moment: &Moment<'_>) -> Option<Vec<String>> {
-        if let [(client, step)] = moment.requests[..] {
-            return Some(vec![self.request(client, step)?]);
-        }
-        if !moment.requests.is_empty() {
-            return None;
-        }
+    /// The steps that begin and end the faults of a moment.
+    fn changes(&self, moment: &Moment<'_>) -> Option<Vec<String>> {
         // A step that begins a fault may replace an earlier one.
         let steps: Vec<_> = if moment.begins.is_empty() {
             let heals = !moment.ends.iter().copied().all(is_hold);
@@ -142,6 +196,9 @@ impl Writer<'_> {
             FaultKind::Remove { .. } => "remove",
             FaultKind::Leader(LeaderFault::Partition) => "partition",
             FaultKind::Partition { cut, .. } => return Some(("partition", self.groups(cut)?)),
+            FaultKind::Suspend { duration_ns } => {
+                return Some(("suspend", durations::format((*duration_ns).into())));
+            }
             FaultKind::Message(fault) => {
                 let command = match fault.effect {
                     MessageEffect::Hold => "hold",
@@ -220,13 +277,15 @@ impl Writer<'_> {
         }
     }
 
-    fn request(&self, client: usize, step: &PlanStep) -> Option<String> {
+    fn request(&self, client: Option<usize>, step: &PlanStep) -> Option<String> {
         let mut words = vec![
             self.operation(step)?,
             "via".to_owned(),
             self.node(step.node)?,
         ];
-        if self.plan.clients.len() > 1 {
+        if let Some(client) = client
+            && self.plan.clients.len() > 1
+        {
             words.push(format!("as c{}", client + 1));
         }
         words.extend(step.nowait.then(|| "nowait".to_owned()));

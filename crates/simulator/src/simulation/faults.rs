@@ -153,6 +153,11 @@ pub enum FaultKind {
         /// The drift in parts per million: the clocks run fast if it is positive, and slow if negative.
         drift_ppm: i32,
     },
+    /// All machines are suspended: their wall clocks jump ahead at the start, for good. This needs nodes on simulated clocks.
+    Suspend {
+        /// How far they jump.
+        duration_ns: Nanos,
+    },
     /// The fault hits the node that is the leader when it begins; see [`Leadership`]. It does not happen if the nodes
     /// have not exchanged any messages by then.
     Leader(LeaderFault),
@@ -448,7 +453,7 @@ impl FaultKind {
             Self::Message(fault) => fault.effect.name(),
             Self::Pause { .. } => FaultName::Pause,
             Self::Leave { .. } | Self::Remove { .. } => FaultName::Leave,
-            Self::Clock { .. } => FaultName::Clock,
+            Self::Clock { .. } | Self::Suspend { .. } => FaultName::Clock,
             Self::Leader(fault) | Self::LeaderAt(_, fault) => fault.name(),
             Self::DiskError { .. } => FaultName::DiskError,
             Self::Corruption { .. } => FaultName::Corruption,

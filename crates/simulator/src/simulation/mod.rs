@@ -133,6 +133,8 @@ pub enum SimulationEvent<M> {
     },
     /// A node is requested to rejoin the cluster.
     Join(u32),
+    /// The wall clocks of all nodes jump ahead by this time.
+    Suspend(Nanos),
 }
 
 /// The delay before a join request is retried if the node is down or paused.
@@ -711,6 +713,13 @@ impl<M: Clone> Simulation<M> {
                 jump_ns,
                 drift_ppm,
             } => self.set_clock(node, begins, (jump_ns, drift_ppm)),
+            FaultKind::Suspend { duration_ns } if begins => {
+                self.nemesis.note_triggered(index);
+                for node in 0..self.node_count() {
+                    self.note_node(node, NodeChange::Clock);
+                }
+                Some(SimulationEvent::Suspend(duration_ns))
+            }
             _ => None,
         };
         match event {
@@ -829,12 +838,17 @@ impl<M: Clone> Simulation<M> {
             (jump_ns.saturating_neg(), -drift_ppm)
         };
         state.drift_ppm += drift_ppm;
-        let drift_ppm = state.drift_ppm.clamp(-MAX_DRIFT_PPM, MAX_DRIFT_PPM);
         Some(SimulationEvent::Clock {
             node,
             jump_ns,
-            drift_ppm: i32::try_from(drift_ppm).unwrap_or_default(),
+            drift_ppm: self.drift_ppm(node),
         })
+    }
+
+    /// The current drift of a node's clock, in parts per million.
+    pub(crate) fn drift_ppm(&self, node: u32) -> i32 {
+        let sum = self.nodes[node as usize].drift_ppm;
+        i32::try_from(sum.clamp(-MAX_DRIFT_PPM, MAX_DRIFT_PPM)).unwrap_or_default()
     }
 
     /// True while a fault makes the clock of a node wrong. O(1).

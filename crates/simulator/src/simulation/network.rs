@@ -258,6 +258,7 @@ impl Network {
             | FaultKind::Leave { .. }
             | FaultKind::Remove { .. }
             | FaultKind::Clock { .. }
+            | FaultKind::Suspend { .. }
             | FaultKind::DiskError { .. }
             | FaultKind::Corruption { .. }
             | FaultKind::Action { .. }

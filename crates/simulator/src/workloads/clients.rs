@@ -91,14 +91,21 @@ pub trait Clients<W: Workload> {
     /// Begins a client's final read of a key.
     fn final_read(&mut self, call: Call) -> Invocation<W>;
 
-    /// Marks these reads as ordinary ones: they were not the final reads after all.
-    fn demote_final_reads(&mut self, final_reads: &mut [Operation<W::Object>]);
+    /// Turns a final read into an ordinary one.
+    fn demote_final_read(&mut self, op: OpId, action: &mut W::Object);
+
+    /// Turns all final reads among the first operations of a history into ordinary ones.
+    fn demote_final_reads(&mut self, operations: &mut [Operation<W::Object>]) {
+        for (at, operation) in operations.iter_mut().enumerate() {
+            self.demote_final_read(OpId::new(at), &mut operation.action);
+        }
+    }
 
     /// Returns the result of a completed final read, as text that is the same for equal results.
     fn final_read_result(&self, action: &W::Object) -> String;
 
-    /// The invariants that this history violates, with its final reads.
-    fn violations(&mut self, _history: &History<W::Object>) -> Vec<Invariant> {
+    /// The invariants that this history violates with its final reads, each with the position of its key if that is known.
+    fn violations(&mut self, _history: &History<W::Object>) -> Vec<(Invariant, Option<u32>)> {
         Vec::new()
     }
 

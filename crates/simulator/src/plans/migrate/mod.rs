@@ -73,6 +73,8 @@ struct StoredPlan<A, K = Vec<Key>, V = Vec<Json>> {
     scenario_ns: Option<Nanos>,
     #[serde(default)]
     parts: Vec<super::Part>,
+    #[serde(default)]
+    in_bulk: bool,
     clients: Vec<Vec<PlanStep<A>>>,
     faults: Vec<Fault>,
     expect: Option<ExpectedVerdict>,
@@ -292,6 +294,8 @@ impl<A, K, V> StoredPlan<A, K, V> {
             settle_ns: self.settle_ns,
             scenario_ns: self.scenario_ns,
             parts: self.parts,
+            budget: None,
+            in_bulk: self.in_bulk,
             clients: self.clients.into_iter().map(steps).collect(),
             faults: self.faults,
             expect: self.expect,

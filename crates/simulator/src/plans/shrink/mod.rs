@@ -15,11 +15,13 @@
 //!    everything after it;
 //! 5. make several random changes at once, moving from one failing plan to the next (`wander.rs`).
 //!
-//! Plans for real servers get excerpts of their own (`servers.rs`), and then only the second kind.
+//! Plans for real servers get excerpts of their own (`servers.rs`), and then only the second kind. A backlog shrinks by its
+//! counts (`counts.rs`).
 //!
 //! After each success it starts over, and it ends when no edit helps any more. No plan is tried
 //! twice, and the result depends only on the plan and on the results of its runs.
 
+mod counts;
 mod excerpt;
 mod faults;
 mod operations;
@@ -39,6 +41,7 @@ use std::{
 use crate::simulation::{Nanos, Purpose, Random};
 
 use self::{
+    counts::CountEdit,
     faults::FaultEdit,
     operations::OperationEdit,
     script::{Spacing, TimedScript},
@@ -85,6 +88,10 @@ pub struct Shrinker {
     wanderer: Wanderer,
     /// The number of random variations since the last success.
     wandered: usize,
+    /// The size to which the latest proposal has cut the bulk of a backlog, if it has.
+    proposed_count: Option<usize>,
+    /// The latest such size that was not accepted.
+    rejected_count: usize,
 }
 
 /// One way to make a plan smaller or plainer.
@@ -103,6 +110,7 @@ enum Edit {
     InstantWork,
     Operations(OperationEdit),
     Faults(FaultEdit),
+    Counts(CountEdit),
     Latency(Nanos),
     Respace(Spacing),
     /// Let fates be [steady](crate::simulation::NetworkPlan::steady), under another seed; and keep only the steps of one
@@ -160,6 +168,30 @@ const SCENARIO_STAGES: [ShrinkStage; 6] = [
             Edit::Operations,
         )
     },
+];
+
+/// The stages for a scenario with a backlog.
+const BACKLOG_STAGES: [ShrinkStage; 9] = [
+    // The later sets may have most of the backlog.
+    |_| vec![Edit::Suspects(1, None)],
+    |shrinker| all(counts::beginnings(&shrinker.script), Edit::Counts),
+    |shrinker| all(counts::without_others(&shrinker.script), Edit::Counts),
+    |shrinker| {
+        all(
+            counts::without_steps_of_faults(&shrinker.script),
+            Edit::Counts,
+        )
+    },
+    |shrinker| {
+        all(
+            counts::bisection(&shrinker.script, shrinker.rejected_count),
+            Edit::Counts,
+        )
+    },
+    |_| vec![Edit::Counts(CountEdit::Squeeze)],
+    |shrinker| all(counts::other_cuts(&shrinker.script), Edit::Counts),
+    SCENARIO_STAGES[1],
+    SCENARIO_STAGES[4],
 ];
 
 /// The stages, the most promising first.
@@ -290,6 +322,7 @@ impl Edit {
             Self::InstantWork => edited.plan.network.seed = edited.plan.seed_for_instant_work()?,
             Self::Operations(edit) => edit.apply(&mut edited)?,
             Self::Faults(edit) => edit.apply(&mut edited)?,
+            Self::Counts(edit) => edit.apply(&mut edited),
             Self::Latency(ns) => edited.set_latency(ns),
             Self::Respace(spacing) => edited.respace(spacing),
             Self::Steady(seed, which) => {
@@ -339,17 +372,15 @@ impl Shrinker {
             sighting: sighting.clone(),
             candidate: None,
             seen: BTreeSet::from([digest(&failing)]),
-            stages: match network {
-                _ if failing.is_scenario() => &SCENARIO_STAGES,
-                NetworkKind::Simulated => &STAGES,
-                NetworkKind::Namespaces => &SERVER_STAGES,
-            },
+            stages: &[],
             stage: 0,
             edits: Vec::new(),
             next: 0,
             improved: false,
             wanderer: Wanderer::new(failing.network.seed),
             wandered: 0,
+            proposed_count: None,
+            rejected_count: 0,
             best: failing,
         };
         shrinker.begin();
@@ -366,15 +397,24 @@ impl Shrinker {
         self.candidate.as_ref().unwrap_or(&self.best)
     }
 
+    /// The size to which the latest proposal has cut the [backlog](Plan::backlog_writes), if it has.
+    pub const fn proposed_count(&self) -> Option<usize> {
+        self.proposed_count
+    }
+
     /// Proposes the next smaller plan, or `None` when nothing is left to try.
     pub fn propose(&mut self) -> Option<&Plan> {
         self.candidate = None;
+        self.rejected_count = self.proposed_count.take().unwrap_or(self.rejected_count);
         while self.stage < self.stages.len() {
-            if let Some(edit) = self.edits.get(self.next) {
+            if let Some(&edit) = self.edits.get(self.next) {
                 self.next += 1;
                 if let Some(edited) = edit.apply(self)
                     && self.propose_if_new(edited.to_plan())
                 {
+                    if let Edit::Counts(edit) = edit {
+                        self.proposed_count = edit.count();
+                    }
                     return self.candidate.as_ref();
                 }
                 continue;
@@ -412,11 +452,20 @@ impl Shrinker {
         self.script = TimedScript::new(&plan, sighting);
         self.sighting.clone_from(sighting);
         if self.stage < self.stages.len() {
+            let has_lost_backlog = self.best.has_backlog() && !plan.has_backlog();
             self.best = plan;
+            if has_lost_backlog {
+                self.proposed_count = None;
+                return self.begin();
+            }
             self.improved = true;
             // The positions have shifted, so continue near the same place in the new list.
             self.edits = self.stages[self.stage](self);
-            self.next = self.next.saturating_sub(1);
+            self.next = match self.proposed_count.take() {
+                // A bisection begins again, between its new bounds.
+                Some(_) => 0,
+                None => self.next.saturating_sub(1),
+            };
         } else if plan.size() < self.best.size() {
             self.best = plan;
             self.wandered = 0;
@@ -433,6 +482,12 @@ impl Shrinker {
 
     /// Starts over with the first edits on the current plan.
     fn begin(&mut self) {
+        self.stages = match self.network {
+            _ if self.best.has_backlog() => &BACKLOG_STAGES,
+            _ if self.best.is_scenario() => &SCENARIO_STAGES,
+            NetworkKind::Simulated => &STAGES,
+            NetworkKind::Namespaces => &SERVER_STAGES,
+        };
         self.stage = 0;
         self.edits = self.stages[0](self);
         self.next = 0;

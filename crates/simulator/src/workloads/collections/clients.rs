@@ -141,7 +141,7 @@ impl workloads::Clients<Collections> for Clients {
             _ => {
                 let mut history = history.clone();
                 self.demote_final_reads(&mut history.operations[..earlier.len()]);
-                let violated = self.violations(&history);
+                let violated = self.violated_invariants(history);
                 !violated.contains(&Invariant::NoLostUpdate)
                     && !violated.contains(&Invariant::ExactSum)
             }
@@ -216,11 +216,9 @@ impl workloads::Clients<Collections> for Clients {
         self.request(call, last, &call.op.0.into(), true)
     }
 
-    fn violations(&mut self, history: &CollectionHistory) -> Vec<Invariant> {
-        violated(&CollectionHistory {
-            tables: self.tables(),
-            ..history.clone()
-        })
+    fn violations(&mut self, history: &CollectionHistory) -> Vec<(Invariant, Option<u32>)> {
+        let violated = self.violated_invariants(history.clone()).into_iter();
+        violated.map(|invariant| (invariant, None)).collect()
     }
 
     fn safety_violations(&mut self, history: &CollectionHistory) -> Vec<Invariant> {
@@ -230,10 +228,8 @@ impl workloads::Clients<Collections> for Clients {
         violated(&history)
     }
 
-    fn demote_final_reads(&mut self, final_reads: &mut [CallOperation]) {
-        for operation in final_reads {
-            operation.action.last = false;
-        }
+    fn demote_final_read(&mut self, _op: OpId, action: &mut Action) {
+        action.last = false;
     }
 
     /// Sets are equal regardless of the order of their elements. Echoes and ids need not agree.
@@ -338,6 +334,14 @@ impl workloads::Clients<Collections> for Clients {
 }
 
 impl workloads::ReplicaObserver<Collections> for Clients {}
+
+impl Clients {
+    /// The same as [`violated`], for a history that lacks its tables.
+    fn violated_invariants(&mut self, history: CollectionHistory) -> Vec<Invariant> {
+        let tables = workloads::Clients::tables(self);
+        violated(&CollectionHistory { tables, ..history })
+    }
+}
 
 /// The invariants of the weakest claim that a history violates.
 fn violated(history: &CollectionHistory) -> Vec<Invariant> {

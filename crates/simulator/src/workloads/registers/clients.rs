@@ -1,6 +1,6 @@
 //! The clients of a run on registers: what they expect, and how responses are recorded.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
@@ -50,7 +50,7 @@ pub struct Clients {
     seen: Vec<BTreeMap<u32, Vec<ValueId>>>,
     /// The value that a client will write in place of what it is reading.
     updating: BTreeMap<usize, u32>,
-    final_reads: Vec<OpId>,
+    final_reads: BTreeSet<OpId>,
     behaviour: Behaviour,
     bounded_reads: bool,
     staleness_bounds: BTreeMap<OpId, Time>,
@@ -69,7 +69,7 @@ impl workloads::Clients<Registers> for Clients {
             interner,
             seen: Vec::new(),
             updating: BTreeMap::new(),
-            final_reads: Vec::new(),
+            final_reads: BTreeSet::new(),
             behaviour,
             // Clocks that do not follow the simulation cannot keep a bound in its time.
             bounded_reads: behaviour.bounds && setup.clocks_agree,
@@ -85,7 +85,7 @@ impl workloads::Clients<Registers> for Clients {
         Tables {
             values: self.interner.clone().into_values(),
             initial: self.initial,
-            final_reads: self.final_reads.clone(),
+            final_reads: self.final_reads.iter().copied().collect(),
             most_stale: self.staleness_bounds.clone(),
         }
     }
@@ -110,12 +110,12 @@ impl workloads::Clients<Registers> for Clients {
     }
 
     fn final_read(&mut self, call: Call) -> Invocation<Registers> {
-        self.final_reads.push(call.op);
+        self.final_reads.insert(call.op);
         self.read(call)
     }
 
-    fn demote_final_reads(&mut self, _final_reads: &mut [RegisterOperation]) {
-        self.final_reads.clear();
+    fn demote_final_read(&mut self, op: OpId, _action: &mut Action) {
+        self.final_reads.remove(&op);
     }
 
     fn safety_violations(&mut self, history: &RegisterHistory) -> Vec<Invariant> {
@@ -123,9 +123,12 @@ impl workloads::Clients<Registers> for Clients {
         let violated = self.violations(history);
         self.final_reads = final_reads;
         violated
+            .into_iter()
+            .map(|(invariant, _)| invariant)
+            .collect()
     }
 
-    fn violations(&mut self, history: &RegisterHistory) -> Vec<Invariant> {
+    fn violations(&mut self, history: &RegisterHistory) -> Vec<(Invariant, Option<u32>)> {
         /// The run goes on meanwhile, so the search has to be short.
         const MAX_STEPS: u64 = 200_000;
         let mut history = history.clone();
@@ -139,7 +142,9 @@ impl workloads::Clients<Registers> for Clients {
             .claim
             .and_then(|claim| check_claim(&history, claim, budget).ok());
         let violations = verdict.into_iter().flat_map(|verdict| verdict.violations);
-        violations.map(|violation| violation.invariant).collect()
+        violations
+            .map(|violation| (violation.invariant, Some(violation.key)))
+            .collect()
     }
 
     fn returns_write(&mut self, history: &RegisterHistory, write: Call) -> bool {

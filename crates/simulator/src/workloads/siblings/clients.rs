@@ -118,11 +118,9 @@ impl workloads::Clients<Siblings> for Clients {
         self.read(call, true)
     }
 
-    fn demote_final_reads(&mut self, final_reads: &mut [SiblingOperation]) {
-        for operation in final_reads {
-            if let Action::Read(read) = &mut operation.action {
-                read.last = false;
-            }
+    fn demote_final_read(&mut self, _op: OpId, action: &mut Action) {
+        if let Action::Read(read) = action {
+            read.last = false;
         }
     }
 
@@ -152,15 +150,18 @@ impl workloads::Clients<Siblings> for Clients {
     fn safety_violations(&mut self, history: &History) -> Vec<Invariant> {
         let mut history = history.clone();
         self.demote_final_reads(&mut history.operations);
-        self.violations(&history)
+        let violated = self.violations(&history).into_iter();
+        violated.map(|(invariant, _)| invariant).collect()
     }
 
-    fn violations(&mut self, history: &History) -> Vec<Invariant> {
+    fn violations(&mut self, history: &History) -> Vec<(Invariant, Option<u32>)> {
         let claim = history.header.claim.unwrap_or(Claim::Eventual);
         let violations = judge(history, claim)
             .into_iter()
             .flat_map(|verdict| verdict.violations);
-        violations.map(|violation| violation.invariant).collect()
+        violations
+            .map(|violation| (violation.invariant, Some(violation.key)))
+            .collect()
     }
 
     fn record_reply(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
