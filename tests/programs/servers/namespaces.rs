@@ -280,10 +280,10 @@ fn nothing_is_left_after_a_signal() {
             drop(sibcheck_base::temporary::Temporary::for_nodes(&results).unwrap());
         }
         let entries = crate::support::results_in(results).into_iter().flatten();
-        let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
+        let mut left: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
         // On a busy machine the signal finds nodes that have been starting for long, and their logs are saved.
-        names.retain(|name| name != "not-ready");
-        assert!(names.is_empty(), "{signal:?}: {names:?}");
+        left.retain(|name| name != "not-ready");
+        assert!(left.is_empty(), "{signal:?}: {left:?}");
     }
 }
 
