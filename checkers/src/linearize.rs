@@ -17,7 +17,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap},
+    collections::{BTreeMap, BTreeSet, BinaryHeap},
     hash::BuildHasher,
 };
 
@@ -55,6 +55,9 @@ pub(crate) const MAX_STALLED_STEPS: u64 = 64;
 
 /// The steps without progress after which a search with a window gives up.
 const MAX_STUCK: u64 = 10_000_000;
+
+/// An operation that timed out has mostly taken effect soon or never. Searches with a window allow so many operations for that.
+const WINDOWS: [usize; 2] = [100, 1_000];
 
 /// The steps that a configuration costs besides its words: hashing, and the queues.
 const STEPS_PER_CONFIGURATION: usize = 24;
@@ -198,7 +201,13 @@ pub(crate) fn linearize(
     linearize_within(machine, state, items, budget, max_stalled, None)
 }
 
-/// Does the same, perhaps with a window.
+/// The windows that are worth trying for some operations, the narrowest first.
+pub(crate) fn windows(items: &[Item]) -> impl Iterator<Item = usize> + use<> {
+    let count = items.len();
+    WINDOWS.into_iter().filter(move |window| 2 * window < count)
+}
+
+/// Searches like [`linearize`], perhaps with a window.
 pub(crate) fn linearize_within(
     machine: &mut dyn Transitions,
     state: u32,
@@ -375,7 +384,12 @@ impl<'a> LinearizationSearch<'a> {
             let live = (number(self.invocations.len() + self.expired(from))
                 ..number(self.items.len()))
                 .take_while(is_invoked);
-            return live.filter(|rank| !is_used(rank)).collect();
+            // Of equal operations, the one that expires first is as good as any.
+            let mut classes = BTreeSet::new();
+            let unused = live.filter(|rank| !is_used(rank));
+            return unused
+                .filter(|rank| classes.insert(item(*rank).class))
+                .collect();
         }
         let classes =
             &self.optional[..self.optional.partition_point(|class| is_invoked(&class[0]))];

@@ -3,6 +3,8 @@
 //! - the search for a witness, which decides most valid histories in one pass;
 //! - a sweep for an observed value that no write can have left;
 //! - the exhaustive search, first on the operations just before the place where the witness got stuck, then on all.
+//!
+//! A long history with open writes first gets the search for a witness with a window.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +30,6 @@ pub(super) fn decide(
     budget: Budget,
 ) -> (SearchResult, Subhistory, u64) {
     let mut register = Register::new(history, ops);
-    let mut spent = 0;
     let mut turn = FIRST_STEPS + STEPS_PER_OPERATION * ops.len() as u64;
     let mut max_stalled = MAX_STALLED_STEPS;
     let share = |steps: u64, spent| Budget {
@@ -43,6 +44,10 @@ pub(super) fn decide(
             (stuck @ SearchResult::Stuck(_), steps) => (stuck, whole, steps),
             (_, steps) => (SearchResult::Stuck(op), part, steps),
         };
+    }
+    let (is_found, mut spent) = register.has_witness_in_window(share(turn, 0));
+    if is_found {
+        return (SearchResult::Found, whole, spent);
     }
     while spent < budget.steps && (may_find || may_exhaust) {
         if may_find {

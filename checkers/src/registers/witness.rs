@@ -11,7 +11,10 @@ use super::{
 };
 use crate::{
     index::number,
-    linearize::{Budget, Item, Linearization, SearchEnd, Successors, Transitions, linearize},
+    linearize::{
+        Budget, Item, Linearization, MAX_STALLED_STEPS, NEVER, SearchEnd, Successors, Transitions,
+        linearize, linearize_within, windows,
+    },
 };
 
 /// The operations of a register as input of the search.
@@ -82,6 +85,25 @@ impl<'h> Register<'h> {
         let initial = self.states.state(self.history.tables.initial);
         let items = self.items.clone();
         linearize(self, initial, &items, budget, max_stalled)
+    }
+
+    /// Whether there is a linearization in which each open write takes effect soon or never, and the steps of that search.
+    pub(super) fn has_witness_in_window(&mut self, budget: Budget) -> (bool, u64) {
+        let initial = self.states.state(self.history.tables.initial);
+        let items = self.items.clone();
+        let has_open_writes = items.iter().any(|item| item.deadline == NEVER);
+        let mut spent = 0;
+        for window in windows(&items).filter(|_| has_open_writes) {
+            let steps = budget.steps.saturating_sub(spent);
+            let left = Budget { steps, ..budget };
+            let found =
+                linearize_within(self, initial, &items, left, MAX_STALLED_STEPS, Some(window));
+            spent += found.steps;
+            if self.is_witness(&found) {
+                return (true, spent);
+            }
+        }
+        (false, spent)
     }
 
     /// Whether an order is a linearization by the definition.

@@ -16,16 +16,13 @@ use crate::{
     interned::NameTable,
     linearize::{
         Budget, Item, Linearization, MAX_STALLED_STEPS, NEVER, SearchEnd, Successors, Transitions,
-        linearize, linearize_within,
+        linearize, linearize_within, windows,
     },
     verdict::{ExerciseCounts, Reason, Unknown, Verdict, Violation},
 };
 
 /// The most operations of the valid order, and the most refused ones, in a proof.
 const MAX_IN_PROOF: usize = 8;
-
-/// An operation that timed out has mostly taken effect soon or never. The first searches allow so many operations for that.
-const WINDOWS: [usize; 2] = [100, 1_000];
 
 /// Hashes a state, and counts its bytes.
 #[derive(Default)]
@@ -221,10 +218,7 @@ impl<M: Model> Partition<'_, M> {
             .filter(|at| self.ops[*at].1.1.is_none())
             .collect();
         let mut spent = 0;
-        for window in WINDOWS
-            .into_iter()
-            .filter(|window| !timed_out.is_empty() && 2 * window < items.len())
-        {
+        for window in windows(items).filter(|_| !timed_out.is_empty()) {
             let mut items = items.to_vec();
             for &at in &timed_out {
                 if items[at].deadline != NEVER

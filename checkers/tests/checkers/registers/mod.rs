@@ -233,3 +233,26 @@ fn unknown_outcomes_do_not_make_a_search_wide() {
     assert!(violated > 0, "none violated");
     assert!(most < 10_000_000, "{most}");
 }
+
+#[test]
+fn a_long_history_with_many_open_writes_takes_few_steps_for_each() {
+    for values in [50, 2_000] {
+        let mut dice = Dice::new(1);
+        let shape = generate::Shape {
+            operations: 20_000,
+            keys: 1,
+            clients: 5,
+            unknown: 30,
+            values,
+            broken: false,
+        };
+        let history = generate(&shape, &mut |bound| {
+            dice.roll(usize::try_from(bound).unwrap()) as u64
+        });
+        let verdict = check(&history, Budget::default()).unwrap();
+        assert_eq!(verdict.outcome, Outcome::Valid, "{values}");
+        let steps = verdict.figures.search_steps;
+        println!("{values} values: {steps} steps");
+        assert!(steps < 200 * 20_000, "{values} values: {steps} steps");
+    }
+}
