@@ -44,6 +44,7 @@ impl ProgramUnderTest {
         Some(WaitLimits {
             expected,
             longest,
+            is_declared: declared.is_some(),
             max_cost: if is_follow_up {
                 MAX_FOLLOW_UP_COST
             } else {

@@ -19,6 +19,8 @@ pub struct WaitLimits {
     pub expected: Nanos,
     /// The time that they get before they are accused, while their events stay cheap.
     pub longest: Nanos,
+    /// Whether the user has declared the expected time, so that not even nodes that make progress get more.
+    pub is_declared: bool,
     /// How many events the time beyond the expected one may cost.
     pub max_cost: u64,
     /// Whether all of that time comes before the first final read, so that no read can repair anything.

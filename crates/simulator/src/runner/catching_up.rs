@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use sibcheck_base::sorting::Gather as _;
-use sibcheck_checkers::{Claim, history::OpId};
+use sibcheck_checkers::history::OpId;
 
 use super::{Runner, final_reads::FinalReadResults};
 use crate::{
@@ -17,14 +17,13 @@ use crate::{
 /// The number of final reads that a node gets at a time.
 const LANES: usize = 32;
 
-/// Up to so many keys are read at every node under any claim.
-const MAX_KEYS_READ_EVERYWHERE: u32 = 256;
-
 /// How often the wait of a program is doubled after its long wait.
 const MAX_PAUSES: u32 = 6;
 
-/// The same for nodes in this process, which have no long wait.
+/// The same for nodes in this process, which have no long wait. Their first pauses need no progress, since a node may show
+/// nothing of a transfer until it is complete.
 const MAX_PAUSES_IN_PROCESS: u32 = 16;
+const FREE_PAUSES_IN_PROCESS: u32 = 3;
 
 impl<W: Workload, N: Nodes> Runner<'_, W, N> {
     /// How many final reads a node gets at a time. Transactions that go through a service may abort each other.
@@ -35,14 +34,6 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
         } else {
             1
         }
-    }
-
-    /// Whether the nodes share the first final reads. That suffices for many keys if any node must return the latest write,
-    /// and each such read costs messages between them.
-    pub(super) fn reads_each_key_once(&self) -> bool {
-        self.plan.has_backlog()
-            && self.keys_in_use() > MAX_KEYS_READ_EVERYWHERE
-            && matches!(self.plan.claim, Claim::Quorum | Claim::Linearizable)
     }
 
     /// The keys of the next round of final reads, unless that has all of them.
@@ -77,9 +68,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
 
     /// A further pause, if the nodes still differ after a backlog, but less than in the round before.
     pub(super) fn pause_to_catch_up(&mut self, results: &FinalReadResults) -> Option<Nanos> {
-        let max_pauses = match self.cluster.nodes.processes() {
-            Some(_) => MAX_PAUSES,
-            None => MAX_PAUSES_IN_PROCESS,
+        let (free_pauses, max_pauses) = match self.cluster.nodes.processes() {
+            Some(_) => (0, MAX_PAUSES),
+            None => (FREE_PAUSES_IN_PROCESS, MAX_PAUSES_IN_PROCESS),
         };
         if !self.plan.has_backlog() || results.agree() || self.catch_up_pauses >= max_pauses {
             return None;
@@ -88,7 +79,8 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             results.differing_keys().count() < before.differing_keys().count()
                 || self.keys_in_use() == 1 && results != before
         };
-        if !self.previous_results.as_ref().is_none_or(has_gained) {
+        let is_free = self.catch_up_pauses < free_pauses;
+        if !is_free && !self.previous_results.as_ref().is_none_or(has_gained) {
             return None;
         }
         self.catch_up_pauses += 1;

@@ -144,9 +144,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             !self.cluster.capabilities.has_relayed_sockets()
                 && self.cluster.simulation.traffic().sent == self.sent_before_settling
         };
-        let repeated = self.keys_to_repeat();
-        let reads_each_key_once = repeated.is_none() && self.reads_each_key_once();
-        let keys: VecDeque<u32> = if let Some(keys) = repeated {
+        let keys: VecDeque<u32> = if let Some(keys) = self.keys_to_repeat() {
             keys.into_iter().collect()
         } else {
             self.first_final_read = self.history.operations.len();
@@ -169,10 +167,9 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             if self.internal.has_given_up(node) {
                 continue;
             }
-            let is_own = |key: &u32| !reads_each_key_once || key % self.plan.nodes == node;
             for lane in 0..self.round.lanes {
-                let own = keys.iter().copied().filter(is_own);
-                let keys = own.skip(lane).step_by(self.round.lanes).collect();
+                let own = keys.iter().skip(lane).step_by(self.round.lanes);
+                let keys = own.copied().collect();
                 self.add_client(Work::FinalReads { node, keys });
             }
         }
@@ -342,7 +339,7 @@ impl<W: Workload, N: Nodes> Runner<'_, W, N> {
             limits.longest = Nanos::ZERO;
         }
         let pause = match self.next_pause_between_reads(limits, results.are_complete()) {
-            Err(failed) if !self.has_single_round() => {
+            Err(failed) if !self.has_single_round() && !limits.is_declared => {
                 self.pause_to_catch_up(&results).ok_or(failed)
             }
             pause => pause,

@@ -156,7 +156,7 @@ mod tests {
             expected: SECOND.times(expected),
             longest: SECOND.times(longest),
             max_cost: MAX_COST,
-            is_quiet: false,
+            ..WaitLimits::default()
         };
         let mut wait = LongWait::new(Mark::default());
         let mut time = SECOND.times(10);
