@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, path::PathBuf, rc::Rc};
 
 use sibcheck_campaign::{Assumptions, CampaignState, RunError, kept::KeptPlan};
 use sibcheck_checkers::transactions::Level;
-use sibcheck_driver::program_under_test::{Experiment, ProgramUnderTest};
+use sibcheck_driver::{
+    driver::Inconclusive,
+    program_under_test::{Experiment, ProgramUnderTest},
+};
 use sibcheck_engine::{Engine, KeptCase, Progress, Shard, StopRule};
 use sibcheck_results::{Condition, Setting, SubjectResult, exit::Failure};
 use sibcheck_simulator::{
@@ -115,18 +118,20 @@ impl<'a> DialectSearch<'a> {
         self.withdraw(refuted)
     }
 
-    /// Whether its runs have revealed persistence that the probe has missed, so that it has to begin again with restarts.
-    pub(super) fn has_missed_persistence(&self) -> bool {
+    /// The new result of the probe of persistence, if its runs have changed a file that puts the old one in doubt.
+    pub(super) fn revised_persistence(&self) -> Option<Result<bool, Inconclusive>> {
         let PreparedProgram {
             subject,
             facts,
             settings,
             ..
         } = &self.prepared;
-        facts.has_failed(Experiment::Persistence)
+        let is_open = facts.has_failed(Experiment::Persistence)
             && self.engine.groups.is_empty()
-            && !self.progress().has_certain_finding
-            && subject.persists_late(&settings.shape)
+            && !self.progress().has_certain_finding;
+        is_open
+            .then(|| subject.persists_late(&settings.shape))
+            .filter(|persists| *persists != Ok(false))
     }
 
     /// Whether an earlier dialect runs in virtual time.

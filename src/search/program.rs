@@ -376,18 +376,30 @@ impl SubjectSearch for ProgramSearch<'_> {
             return Ok(());
         };
         target.advance(&mut self.refuted)?;
+        let Some(persists) = target.revised_persistence() else {
+            return Ok(());
+        };
         // All shards have to end with the same bounds.
-        if self.context.job.shard == Shard::WHOLE && target.has_missed_persistence() {
-            let note = "the program saves its state only now and then; the search begins again, with restarts";
-            self.context.observer.note(note);
-            self.probes
-                .add_persistence(&target.dialect.dialect, target.follows_virtual_dialect());
-            let mut again = self.begin_dialect(rule, at)?;
-            if let Some(earlier) = self.targets[at].take() {
-                again.inherit(earlier);
-            }
-            self.targets[at] = Some(again);
+        if self.context.job.shard != Shard::WHOLE {
+            return Err(Failure {
+                exit: Exit::Inconclusive,
+                message: "the verdict is UNKNOWN: the program may save its state only now and then, and a shard cannot \
+                    add restarts; run it without --shard, or declare them with --faults +crash"
+                    .to_owned(),
+            });
         }
+        self.context.observer.note(match persists {
+            Ok(_) => "the program saves its state only now and then; the search begins again, with restarts",
+            Err(_) => "the program may save its state now and then, but its probe gave no answer; the search begins again",
+        });
+        let follows_virtual_dialect = target.follows_virtual_dialect();
+        self.probes
+            .revise_persistence(&target.dialect.dialect, persists, follows_virtual_dialect);
+        let mut again = self.begin_dialect(rule, at)?;
+        if let Some(earlier) = self.targets[at].take() {
+            again.inherit(earlier);
+        }
+        self.targets[at] = Some(again);
         Ok(())
     }
 

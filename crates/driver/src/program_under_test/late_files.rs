@@ -10,7 +10,7 @@ use sibcheck_campaign::CheckedRun;
 use sibcheck_simulator::{plans::Shape, scenario::backlog::writes_and_restart, simulation::Nanos};
 
 use super::{ProgramUnderTest, experiments::observe};
-use crate::driver::FileEvidence;
+use crate::driver::{FileEvidence, Inconclusive};
 
 /// How often the probe is repeated at most. A logger may give each of its files a new name.
 const MAX_REPEATS: u32 = 3;
@@ -60,16 +60,28 @@ impl ProgramUnderTest {
     }
 
     /// Repeats the probe if a run has changed a new file, and returns whether the program then tries to keep its state.
-    pub fn persists_late(&self, shape: &Shape) -> bool {
+    ///
+    /// # Errors
+    ///
+    /// When that probe did not get as far as an answer.
+    pub fn persists_late(&self, shape: &Shape) -> Result<bool, Inconclusive> {
         let smallest = lock(&self.late_files).as_mut().and_then(|files| {
             let (writes, length, changed) = files.smallest.take()?;
             files.known.extend(changed);
             files.repeats += 1;
             writes_and_restart(shape, writes.try_into().ok()?, length.min(MAX_REST))
         });
-        smallest.is_some_and(|plan| {
-            observe(self, &plan, true)
-                .is_ok_and(|(_, facts)| facts.file_evidence == FileEvidence::Persisted)
-        })
+        let Some(plan) = smallest else {
+            return Ok(false);
+        };
+        let (observed, facts) = observe(self, &plan, true)?;
+        let faults = &observed.run.record.faults;
+        if facts.file_evidence == FileEvidence::Persisted {
+            Ok(true)
+        } else if faults.iter().all(|fault| fault.began.is_none()) {
+            Err(Inconclusive::NodeFailure)
+        } else {
+            Ok(false)
+        }
     }
 }
