@@ -133,6 +133,17 @@ fn unknown_if_incomplete<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verdi
     verdict
 }
 
+/// A write of a run.
+#[derive(Clone, Copy, Debug)]
+pub struct BegunWrite {
+    /// The position of its key in the plan.
+    pub key: u32,
+    /// The length of its longest text.
+    pub text_bytes: usize,
+    /// Whether it has succeeded.
+    pub is_acknowledged: bool,
+}
+
 impl CheckedRun {
     /// The history, if it is one of siblings.
     pub(super) fn siblings(&self) -> Option<&History> {
@@ -211,6 +222,28 @@ impl CheckedRun {
     /// Whether a node has stopped at a line that the program need not read, so that the run proves nothing.
     pub fn has_unread_line(&self) -> bool {
         self.record.load_limit == Some(sibcheck_simulator::runner::LoadLimit::UnreadLine)
+    }
+
+    /// Whether no final read has failed.
+    pub fn has_complete_final_reads(&self) -> bool {
+        let mut final_reads = self.operations().skip(self.record.first_final_read);
+        final_reads.all(|read| read.status == Status::Ok)
+    }
+
+    /// The writes that it has begun of its plan.
+    pub fn writes(&self, plan: &Plan) -> impl Iterator<Item = BegunWrite> {
+        let steps = self.record.steps.iter().zip(self.operations());
+        let writes = steps.filter(|(_, operation)| operation.is_write);
+        writes.map(|((client, step), operation)| {
+            let step = &plan.clients[*client][*step];
+            let values = step.act.values().into_iter();
+            let texts = values.filter_map(|value| plan.values[value as usize].as_str());
+            BegunWrite {
+                key: step.key,
+                text_bytes: texts.map(str::len).max().unwrap_or(0),
+                is_acknowledged: operation.status == Status::Ok,
+            }
+        })
     }
 
     /// The lines of its plan, if that is a scenario.

@@ -35,7 +35,7 @@ mod volume;
 
 pub use assumptions::Assumptions;
 pub use capabilities::{ObservedFeatures, SubjectCapabilities};
-pub use checked_run::{CheckedRun, RunError, check_run};
+pub use checked_run::{BegunWrite, CheckedRun, RunError, check_run};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};

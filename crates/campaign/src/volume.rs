@@ -1,7 +1,7 @@
 //! How much data the runs of a campaign have held without a finding.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers::history::Status;
+use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{plans::Plan, runner::LoadLimit};
 
 use crate::CheckedRun;
@@ -15,7 +15,7 @@ pub struct Volume {
     pub backlog: u64,
     /// The length of a text.
     pub value_bytes: u64,
-    /// Why the longest backlog has ended before its plan did, if it has.
+    /// Why a backlog has not passed as a whole, if that happened.
     pub backlog_limit: Option<LoadLimit>,
     /// Why a large value was not written or has not passed, if that happened.
     pub value_limit: Option<LoadLimit>,
@@ -24,41 +24,84 @@ pub struct Volume {
 impl Volume {
     /// That of one run without a finding. O(operations).
     pub(crate) fn of(plan: &Plan, run: &CheckedRun) -> Self {
+        let has_passed = run.history.verdict().outcome == Outcome::Valid
+            && run.record.cut_short.is_none()
+            && !run.has_unread_line();
         let mut volume = Self::default();
         let mut keys = vec![false; plan.keys.len()];
         let mut writes = 0;
-        let steps = run.record.steps.iter().zip(run.operations());
-        for ((client, step), operation) in steps {
-            if run.has_unread_line() || !operation.is_write || operation.status != Status::Ok {
-                continue;
-            }
-            let step = &plan.clients[*client][*step];
+        for write in run
+            .writes(plan)
+            .filter(|write| has_passed && write.is_acknowledged)
+        {
             writes += 1;
-            keys[step.key as usize] = true;
-            for value in step.act.values() {
-                let length = plan.values[value as usize].as_str().map_or(0, str::len);
-                volume.value_bytes = volume.value_bytes.max(length as u64);
-            }
+            keys[write.key as usize] = true;
+            volume.value_bytes = volume.value_bytes.max(write.text_bytes as u64);
         }
         volume.keys = keys.iter().filter(|is_written| **is_written).count() as u64;
+        let limit = match run.record.load_limit {
+            None | Some(LoadLimit::Cost | LoadLimit::LineLength) if !has_passed => {
+                Some(LoadLimit::NoVerdict)
+            }
+            limit => limit,
+        };
         if plan.has_backlog() {
             volume.backlog = writes;
-            volume.backlog_limit = run.record.load_limit;
-        } else if plan.is_scenario() {
-            volume.value_limit = run.record.load_limit;
+            volume.backlog_limit = limit;
+        } else if plan.budget.is_some() {
+            volume.value_limit = limit;
         }
         volume
     }
 
-    /// Adds the volume of other runs.
+    /// Adds the volume of other runs, in any order.
     pub(crate) fn add(&mut self, other: Self) {
-        let has_failed_backlog = other.backlog == 0 && other.backlog_limit.is_some();
-        if other.backlog > self.backlog || has_failed_backlog {
-            self.backlog_limit = other.backlog_limit;
-        }
         self.keys = self.keys.max(other.keys);
         self.backlog = self.backlog.max(other.backlog);
         self.value_bytes = self.value_bytes.max(other.value_bytes);
+        self.backlog_limit = self.backlog_limit.max(other.backlog_limit);
         self.value_limit = self.value_limit.max(other.value_limit);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sibcheck_built_in::{AnyRecordedRun, run_store};
+    use sibcheck_simulator::{
+        plans::Shape,
+        scenario::backlog::{Absence, Backlog, backlog},
+        workloads::Siblings,
+    };
+    use sibcheck_stores::Store;
+
+    use super::*;
+
+    #[test]
+    fn an_inconclusive_backlog_has_not_passed() {
+        let wanted = Backlog {
+            absence: Absence::CutOff,
+            size: 256,
+            max_down: None,
+            uses_services: false,
+        };
+        let plan = backlog(&Shape::new(Store::DOTTED), wanted, 1).unwrap();
+        let [passed, inconclusive] = [false, true].map(|was_busy| {
+            let (AnyRecordedRun::Siblings(mut recorded), _) =
+                run_store(Store::DOTTED.into(), &plan, false)
+            else {
+                unreachable!("the store has siblings");
+            };
+            recorded.run.machine_was_busy = was_busy;
+            Volume::of(
+                &plan,
+                &crate::check_run::<Siblings>(&plan, recorded).unwrap(),
+            )
+        });
+        assert!(
+            passed.backlog >= 256 && passed.backlog_limit.is_none(),
+            "{passed:?}"
+        );
+        assert_eq!(inconclusive.backlog, 0);
+        assert_eq!(inconclusive.backlog_limit, Some(LoadLimit::NoVerdict));
     }
 }

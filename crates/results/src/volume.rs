@@ -55,7 +55,9 @@ fn amounts(volume: Volume) -> Option<String> {
 
 const fn end_of_backlog(volume: Volume) -> &'static str {
     match volume.backlog_limit {
-        None if volume.backlog == 0 => "no backlog was run",
+        None if volume.backlog == 0 => {
+            "no backlog was run: it needs runs of the usual size and number, and a workload whose state grows"
+        }
         None => "a longer search with `fuzz` goes up to 100,000 writes",
         Some(LoadLimit::Cost) => "further requests would have cost too much",
         Some(LoadLimit::Timeouts) => "further requests timed out",
@@ -63,12 +65,14 @@ const fn end_of_backlog(volume: Volume) -> &'static str {
         Some(LoadLimit::UnreadLine) => {
             "a backlog made a message of more than 60 KB, at which a node stopped"
         }
+        Some(LoadLimit::NoVerdict) => "a backlog was inconclusive",
     }
 }
 
 fn end_of_values(volume: Volume) -> Option<&'static str> {
     Some(match volume.value_limit? {
         LoadLimit::Cost => "a larger value would have cost too much",
+        LoadLimit::NoVerdict => "the run with a larger value was inconclusive",
         LoadLimit::Timeouts | LoadLimit::LineLength | LoadLimit::UnreadLine => {
             "a node stopped at a larger value"
         }

@@ -72,6 +72,33 @@ fn a_backlog_passes_however_slowly_the_nodes_catch_up() {
 }
 
 #[test]
+fn progress_earns_no_more_than_the_declared_time() {
+    let command = "replay case.scenario --dialect g-set --nodes 3 --node-names n1 --time virtual --converges-within 60s";
+    let scenario = "partition n3\nrepeat 1500 add {n} via n1 by 20\n";
+    expect(command, "slow", scenario, 1, &[]);
+}
+
+#[test]
+fn an_accepted_value_must_not_end_the_node_that_gets_its_copy() {
+    let flags = "--dialect lin-kv --claim eventual --nodes 2 --time virtual --leave-out cas --faults none --runs 4 \
+        --skip-source backlogs --shrink-for 0s --verbose";
+    check("copies", flags, 0, &["a value of 999 KB"]);
+    check(
+        "copies short-lines",
+        flags,
+        0,
+        &["a node stopped at a larger value"],
+    );
+    check("copies short-copies", flags, 4, &["copy too long"]);
+}
+
+#[test]
+fn a_shard_does_not_pass_a_store_that_needs_restarts() {
+    let flags = format!("{LONE_SET} --shard 1/2");
+    check("saves-by-time", &flags, 3, &["run it without --shard"]);
+}
+
+#[test]
 fn a_backlog_ends_before_messages_may_be_too_long() {
     check("padded short-lines", SET, 0, &["60 KB"]);
 }

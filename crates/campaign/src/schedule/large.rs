@@ -34,25 +34,29 @@ pub(super) fn backlog(input: &SourceInput<'_>) -> Vec<Plan> {
     };
     let turn = if later == 0 { input.number } else { later + 1 };
     let absence = absences[usize::try_from(turn % absences.len() as u64).unwrap_or(0)];
-    let is_open = !input.request.policy.plans_runs;
-    let are_servers = input.capabilities.has_long_runs();
-    let doublings = match input.number {
-        // Servers keep thousands of entries for their followers, and get few runs.
-        0 => u64::from(is_open && are_servers),
-        _ if is_open => later % SIZES,
-        _ => 0,
-    };
-    // A write to a server or a quorum makes several records, so fewer writes reach a snapshot, and each costs more.
-    let has_quorums =
-        input.bounds.may_need_quorum() && input.bounds.nodes > 1 && !input.bounds.has_leader();
-    let is_halved = input.number == 1 && (are_servers || has_quorums);
     let backlog = Backlog {
         absence,
-        size: (FIRST_SIZE << doublings).min(MAX_SIZE) >> u32::from(is_halved),
+        size: size(input, later),
         max_down: input.capabilities.max_down,
         uses_services: input.features.uses_services,
     };
     input.directed(|bounds, seed| backlog::backlog(bounds, backlog, seed))
+}
+
+/// The writes of the backlog of a call. `later` counts those after the first pass from 1.
+fn size(input: &SourceInput<'_>, later: u64) -> u32 {
+    let bounds = input.bounds;
+    let is_open = !input.request.policy.plans_runs;
+    let are_servers = input.capabilities.has_long_runs();
+    let has_quorums = bounds.may_need_quorum() && bounds.nodes > 1 && !bounds.has_leader();
+    match input.number {
+        // Servers keep thousands of entries for their followers, and get few runs.
+        0 if is_open && are_servers => 2 * FIRST_SIZE,
+        // A write to a server or a quorum makes several records, so fewer writes reach a snapshot, and each costs more.
+        1 if are_servers || has_quorums => FIRST_SIZE / 2,
+        _ if is_open => (FIRST_SIZE << (later % SIZES)).min(MAX_SIZE),
+        _ => FIRST_SIZE,
+    }
 }
 
 /// The plan with all large values, and then one with the smallest alone if the program has stopped at any of them.

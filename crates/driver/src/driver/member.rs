@@ -53,12 +53,15 @@ pub(super) struct Member {
     pub(super) burst: Vec<String>,
     /// The length of the longest line that its current process has got.
     pub(super) longest_input: u64,
+    /// Whether its process has ended by itself, and so has failed the run.
+    pub(super) has_died: bool,
 }
 
 impl Default for Member {
     fn default() -> Self {
         Self {
             longest_input: 0,
+            has_died: false,
             process: None,
             framer: Framer::default(),
             initialised: false,

@@ -342,9 +342,23 @@ impl External {
         self.failure.get_or_insert(failure);
     }
 
+    /// Whether the node that has died, or else any, has got a line that the program need not read, and has not responded since.
+    pub(crate) fn may_have_stopped_at_long_line(&self) -> bool {
+        let has_long_line = |member: &Member| !self.usage.must_read(member.longest_input);
+        match self.members.iter().find(|member| member.has_died) {
+            Some(dead) => has_long_line(dead),
+            None => self.members.iter().any(has_long_line),
+        }
+    }
+
     fn fail_process(&mut self, error: &ExternalError) {
         if self.failure.is_none() {
             self.why_untraceable = failures::why_untraceable(error);
+            if let ExternalError::Died { name, .. } | ExternalError::Closed { name, .. } = error
+                && let Some(node) = self.names.iter().position(|each| each.as_str() == name)
+            {
+                self.members[node].has_died = true;
+            }
         }
         let mut failure = failures::of_process(error);
         if let ExternalError::Closed { name, .. } = error

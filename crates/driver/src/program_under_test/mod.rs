@@ -10,6 +10,7 @@ mod facts;
 mod late_files;
 mod log_checks;
 mod logging;
+mod long_lines;
 mod outside_state;
 mod quiet_reads;
 mod run;

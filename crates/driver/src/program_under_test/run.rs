@@ -19,18 +19,18 @@ use sibcheck_campaign::{
     Blame, Breach, CheckedRun, ObservedRun, Purpose, RunError, Subject as _, check_run,
     logs::LogViolation,
 };
-use sibcheck_checkers::{Claim, Outcome, collections, history::Status};
+use sibcheck_checkers::{Claim, Outcome, collections};
 use sibcheck_process::CpuPin;
 use sibcheck_simulator::{
     facts::Fact,
     plans::{Plan, Time},
-    runner::{self, FailedWait, LoadLimit, RecordedRun, Recording, WaitEnd},
+    runner::{self, FailedWait, RecordedRun, Recording, WaitEnd},
     simulation::Nanos,
     with_schema,
     workloads::Workload,
 };
 
-use super::{ProgramFacts, ProgramUnderTest, quiet_reads};
+use super::{ProgramFacts, ProgramUnderTest, long_lines::note_unread_line, quiet_reads};
 use crate::driver::{
     External, FailureKind, NodeFailure, Packet, ProgramTranslator, ProtocolObservations,
 };
@@ -378,14 +378,6 @@ fn gravest(
     }
 }
 
-/// Marks a run with a budget in which a node has died or fallen silent after a line that the program need not read.
-fn note_unread_line(plan: &Plan, nodes: &External, breach: Option<&Breach>, run: &mut CheckedRun) {
-    let has_stopped = matches!(breach, Some(Breach::Node(_))) || !has_complete_final_reads(run);
-    if plan.budget.is_some() && nodes.usage.has_unread_line() && has_stopped {
-        run.record.load_limit = Some(LoadLimit::UnreadLine);
-    }
-}
-
 /// Adds the situations that limit or extend what a run has shown.
 fn add_situations(run: &mut runner::Run, nodes: &mut External) {
     run.facts
@@ -401,13 +393,7 @@ fn add_situations(run: &mut runner::Run, nodes: &mut External) {
 
 /// Whether all final reads of a run have succeeded, and none is wrong.
 fn has_converged(run: &CheckedRun) -> bool {
-    !run.violates(None) && has_complete_final_reads(run)
-}
-
-/// Whether no final read of a run has failed.
-fn has_complete_final_reads(run: &CheckedRun) -> bool {
-    let mut final_reads = run.operations().skip(run.record.first_final_read);
-    final_reads.all(|read| read.status == Status::Ok)
+    !run.violates(None) && run.has_complete_final_reads()
 }
 
 fn io_error(what: &str, folder: &Path, error: &io::Error) -> RunError {

@@ -25,7 +25,7 @@ const COPIES_PER_EVENT: u64 = 40;
 /// The clients stop after so many timeouts in a row.
 const MAX_TIMEOUTS: u32 = 40;
 
-/// Why the clients of a run were stopped before the end of its plan.
+/// Why a run with a budget has not passed its whole plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoadLimit {
@@ -37,12 +37,14 @@ pub enum LoadLimit {
     LineLength,
     /// A node died or fell silent after a line that was longer than any that the program has read. The run proves nothing.
     UnreadLine,
+    /// The run has ended without a verdict, for another reason.
+    NoVerdict,
 }
 
 impl Usage {
-    /// Whether a node was sent a line that is longer than usual, and than any that the program has read.
-    pub fn has_unread_line(&self) -> bool {
-        self.longest_line > self.longest_read.max(MAX_USUAL_LINE)
+    /// Whether a program must read a line of this length: it is a usual one, or the program has read one as long.
+    pub fn must_read(&self, length: u64) -> bool {
+        length <= self.longest_read.max(MAX_USUAL_LINE)
     }
 
     /// Whether lines of twice the length so far might be too long for the program.
