@@ -215,6 +215,7 @@ impl<'a, S: Subject> Plans<'a, S> {
                 .push(RowState::NotTested.row("fault levels", detail));
         }
         let left_out = campaign.left_out(&*self.under_test.subject);
+        checked.tally.volume.note_left_out(&left_out);
         if !left_out.is_empty() {
             checked
                 .basis

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{plans::Plan, runner::LoadLimit};
 
-use crate::CheckedRun;
+use crate::{CheckedRun, schedule::large};
 
 /// The largest amounts that were acknowledged in any run that has passed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +54,13 @@ impl Volume {
         volume
     }
 
+    /// Notes the names of the sources for which the search had no time.
+    pub fn note_left_out(&mut self, sources: &[&str]) {
+        let limit_of = |source| sources.contains(&source).then_some(LoadLimit::NoTime);
+        self.backlog_limit = self.backlog_limit.or(limit_of(large::BACKLOGS));
+        self.value_limit = self.value_limit.or(limit_of(large::VALUES));
+    }
+
     /// Adds the volume of other runs, in any order.
     pub(crate) fn add(&mut self, other: Self) {
         self.keys = self.keys.max(other.keys);
@@ -75,6 +82,16 @@ mod tests {
     use sibcheck_stores::Store;
 
     use super::*;
+
+    #[test]
+    fn a_backlog_without_time_is_named() {
+        let mut volume = Volume::default();
+        volume.note_left_out(&["short scenarios", "backlogs"]);
+        assert_eq!(
+            (volume.backlog_limit, volume.value_limit),
+            (Some(LoadLimit::NoTime), None)
+        );
+    }
 
     #[test]
     fn an_inconclusive_backlog_has_not_passed() {

@@ -65,6 +65,7 @@ const fn end_of_backlog(volume: Volume) -> &'static str {
         Some(LoadLimit::UnreadLine) => {
             "a backlog made a message of more than 60 KB, at which a node stopped"
         }
+        Some(LoadLimit::NoTime) => "--for has left no time for a backlog",
         Some(LoadLimit::NoVerdict) => "a backlog was inconclusive",
     }
 }
@@ -72,6 +73,7 @@ const fn end_of_backlog(volume: Volume) -> &'static str {
 fn end_of_values(volume: Volume) -> Option<&'static str> {
     Some(match volume.value_limit? {
         LoadLimit::Cost => "a larger value would have cost too much",
+        LoadLimit::NoTime => "--for has left no time for a larger value",
         LoadLimit::NoVerdict => "the run with a larger value was inconclusive",
         LoadLimit::Timeouts | LoadLimit::LineLength | LoadLimit::UnreadLine => {
             "a node stopped at a larger value"

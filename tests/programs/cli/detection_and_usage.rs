@@ -228,11 +228,12 @@ fn how_many_runs_and_nodes_there_are_is_reported() {
         "runs",
         &[&store[..], &["--seed", "5", "--runs", runs]].concat(),
     );
-    let results = timed
-        .stdout
-        .lines()
-        .filter(|line| !line.starts_with("to search for longer"));
-    assert!(results.eq(again.stdout.lines()), "{timed:?} {again:?}");
+    // What follows the verdict and the faults names the directed runs for which the time has sufficed.
+    let results = timed.stdout.lines().take(2);
+    assert!(
+        results.eq(again.stdout.lines().take(2)),
+        "{timed:?} {again:?}"
+    );
     let both = [&store[..], &["--for", "1h", "--runs", "5"]].concat();
     run_in("runs", &both).expect(0, &["VALID", "5 runs on"]);
     if have("python3") {

@@ -7,6 +7,10 @@ use sibcheck_simulator::{
 
 use super::source_input::SourceInput;
 
+/// The names of the two sources.
+pub(crate) const BACKLOGS: &str = "backlogs";
+pub(crate) const VALUES: &str = "large values";
+
 /// The writes of a backlog in a check, and the most in an open search.
 const FIRST_SIZE: u32 = 2_560;
 const MAX_SIZE: u32 = 100_000;

@@ -13,7 +13,7 @@
 
 mod chains;
 pub(crate) mod kind;
-mod large;
+pub(crate) mod large;
 mod ledger;
 pub(crate) mod plan_pool;
 mod request;

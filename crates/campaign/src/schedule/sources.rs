@@ -208,14 +208,14 @@ pub(crate) const SOURCES: &[PlanSource] = &[
         plans: idle_period,
     },
     PlanSource {
-        name: "large values", kind: Large, first_calls: [0, 0, 1, 1], weight: 1,
+        name: large::VALUES, kind: Large, first_calls: [0, 0, 1, 1], weight: 1,
         effect: "Values of 70 KB and 1 MB are written, and all nodes restart.",
         needs: "siblings or registers with long texts; runs of at least the usual size; neither real time nor `--rate`",
         applies: |input| !input.bounds.is_restricted(),
         plans: large::large_values,
     },
     PlanSource {
-        name: "backlogs", kind: Large, first_calls: [0, 0, 0, large::FIRST_BACKLOGS], weight: 30,
+        name: large::BACKLOGS, kind: Large, first_calls: [0, 0, 0, large::FIRST_BACKLOGS], weight: 30,
         effect: "One node is cut off, down or not yet started, while another gets thousands of writes.",
         needs: "a workload whose state grows; runs of at least the usual size; neither real time nor `--rate`",
         applies: |input| !input.bounds.is_restricted(),

@@ -39,6 +39,8 @@ pub enum LoadLimit {
     UnreadLine,
     /// The run has ended without a verdict, for another reason.
     NoVerdict,
+    /// The search has ended before the run.
+    NoTime,
 }
 
 impl Usage {
