@@ -228,10 +228,20 @@ fn how_many_runs_and_nodes_there_are_is_reported() {
         "runs",
         &[&store[..], &["--seed", "5", "--runs", runs]].concat(),
     );
-    // What follows the verdict and the faults names the directed runs for which the time has sufficed.
-    let results = timed.stdout.lines().take(2);
+    // If the time has not sufficed for all directed runs, only the verdict and the faults can be equal.
+    let compared = if timed.stdout.contains("no time for:") {
+        2
+    } else {
+        usize::MAX
+    };
+    let results = timed
+        .stdout
+        .lines()
+        .filter(|line| !line.starts_with("to search for longer"));
     assert!(
-        results.eq(again.stdout.lines().take(2)),
+        results
+            .take(compared)
+            .eq(again.stdout.lines().take(compared)),
         "{timed:?} {again:?}"
     );
     let both = [&store[..], &["--for", "1h", "--runs", "5"]].concat();
